@@ -30,7 +30,8 @@ fn main() -> ExitCode {
     };
     let task = match flags.task.take() {
         Some(CliTask::Token(flags)) => {
-            return command::run(flags).map_or_else(|why| usage_error(&why), |it| print(&it));
+            let printed = command::run(flags).map(|token| println!("{token}"));
+            return printed.map_or_else(|why| usage_error(&why), |()| ExitCode::SUCCESS);
         }
         Some(CliTask::Admin(task)) => {
             let ran = admin::run(task).inspect_err(|why| eprintln!("rustidocs-server: {why}"));
@@ -67,18 +68,7 @@ fn main() -> ExitCode {
         Some((task, _)) => start::run_task(settings, task),
         None => start::run(settings).map_err(Into::into),
     };
-    match ran {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            tracing::error!("{error}");
-            ExitCode::FAILURE
-        }
-    }
-}
-
-fn print(line: &str) -> ExitCode {
-    println!("{line}");
-    ExitCode::SUCCESS
+    ran.inspect_err(|error| tracing::error!("{error}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
 fn usage_error(why: &dyn std::fmt::Display) -> ExitCode {

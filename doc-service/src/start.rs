@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use rustidocs_runtime::client::{Address, Client, ClientError};
 use rustidocs_runtime::net::TcpListener;
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
 use rustidocs_runtime::{SIMULATED, clock};
@@ -89,12 +90,7 @@ pub async fn run_until(
     stop: impl Future<Output = &'static str>,
 ) -> Result<(), StartError> {
     let certificate = settings.tls.clone().map(Certificate::read).transpose()?.map(Arc::new);
-    let renewing = async {
-        match &certificate {
-            Some(certificate) => Arc::clone(certificate).reload_loop().await,
-            None => std::future::pending().await,
-        }
-    };
+    let renewing = or_pending(certificate.clone().map(Certificate::reload_loop));
     let listen = settings.listen;
     let listener = TcpListener::bind(listen)
         .await
@@ -114,7 +110,7 @@ pub async fn run_until(
         },
         None => None,
     };
-    let machine = node.as_ref().and_then(LocalNode::machine);
+    let machine = node.as_ref().and_then(|node| node.machine.as_ref());
     let is_new = machine.is_some_and(|machine| machine.has_new_secret);
     let mut new_secret = settings.auth.secret_file.clone().filter(|_| is_new);
     let keys = Keys::open(&settings.auth, |path| new_secret = Some(path.to_owned())).await?;
@@ -154,12 +150,11 @@ pub async fn run_until(
     tracing::info!("Ready to accept connections on {address}");
     let replicas = Arc::new(Replicas::new(service.clone()));
     let router = http::router(replicas.clone());
+    let removed = or_pending(machine.map(|it| Box::pin(admin::wait_until_removed(it, &service.client))));
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
-        () = wait_until_removed(machine, &service.client) => tracing::info!(
-            "this machine has left its cluster; shutting down"
-        ),
+        () = removed => tracing::info!("this machine has left its cluster; shutting down"),
         () = watch_store(&service, machine) => tracing::error!(
             "this machine was declared dead and removed from the cluster; shutting down"
         ),
@@ -271,13 +266,6 @@ async fn maintain_history(service: &Service) -> Infallible {
     history.run().await
 }
 
-async fn wait_until_removed(machine: Option<&LocalMachine>, client: &Client) {
-    match machine {
-        Some(machine) => admin::wait_until_removed(machine, client).await,
-        None => std::future::pending().await,
-    }
-}
-
 /// Restarts the local node after a write failure, once its disk is writable again.
 async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infallible {
     let mut looks = health.subscribe();
@@ -286,7 +274,7 @@ async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infal
     {
         let has_failed = matches!(
             &*looks.borrow(),
-            Err(HealthProblem::Cluster(ClientError::Disk(address))) if node.has_address(address)
+            Err(HealthProblem::Cluster(ClientError::Disk(address))) if node.access.seeds.contains(address)
         );
         if has_failed {
             node.restart_if_writable().await;
@@ -331,7 +319,7 @@ fn nodes(client: &Client) -> Vec<Address> {
 async fn wait_for_cluster(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let Some(node) = node else { return Ok(Client::connect(settings.cluster.clone()).await?) };
     loop {
-        match Client::connect(node.client()).await {
+        match Client::connect(node.access.clone()).await {
             Ok(client) => return Ok(client),
             // Another node has taken the port. Our node will report the conflict.
             Err(error @ ClientError::Auth { .. }) => {

@@ -34,7 +34,7 @@ pub fn workspace_key(workspace: &str) -> String {
 ///
 /// An id consists of 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or
 /// `Meeting notes`. It cannot contain control characters or braces. Braces would change the hash tag.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DocumentId(Arc<str>);
 
 /// The reason a string is not a valid document id.
@@ -154,12 +154,6 @@ impl DocumentId {
         str::from_utf8(key).ok()?.strip_prefix("doc:{")?.strip_suffix("}:meta")?.parse().ok()
     }
 
-    /// Parses a document channel name. Returns `None` for other channels.
-    pub fn from_channel(channel: &[u8]) -> Option<DocumentId> {
-        let text = std::str::from_utf8(channel).ok()?;
-        text.strip_prefix("doc:{")?.strip_suffix('}')?.parse().ok()
-    }
-
     fn key(&self, suffix: &str) -> String {
         ["doc:{", &self.0, "}", suffix].concat()
     }
@@ -189,12 +183,6 @@ impl fmt::Display for DocumentId {
     }
 }
 
-impl fmt::Debug for DocumentId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "DocumentId({:?})", self.0)
-    }
-}
-
 /// Percent-encodes a URL path segment. Only RFC 3986 unreserved characters are left unescaped.
 pub fn path_segment(text: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
@@ -214,7 +202,6 @@ mod tests {
             {
                 assert_eq!(Slot::for_key(name.as_bytes()), id.slot(), "{name}");
             }
-            assert_eq!(DocumentId::from_channel(id.channel().as_bytes()), Some(id));
         }
     }
 

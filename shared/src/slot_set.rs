@@ -127,13 +127,8 @@ impl SlotSet {
 
     /// The inverse of [`SlotSet::to_wire`].
     pub fn from_wire(wire: &[u8; SlotSet::WIRE_BYTES]) -> SlotSet {
-        let mut set = SlotSet::new();
-        for (chunk, word) in wire.chunks_exact(8).zip(set.words.iter_mut()) {
-            let mut bytes = [0; 8];
-            bytes.copy_from_slice(chunk);
-            *word = u64::from_le_bytes(bytes);
-        }
-        set
+        let (words, _) = wire.as_chunks();
+        SlotSet { words: Box::new(std::array::from_fn(|at| u64::from_le_bytes(words[at]))) }
     }
 }
 

@@ -128,7 +128,7 @@ fn values_in_key_order<'r>(parts: &[(&'r [u8], &[usize])], protocol: Protocol) -
 fn elements(reply: &[u8], protocol: Protocol) -> Option<impl Iterator<Item = &[u8]>> {
     let head = reply.strip_prefix(b"*")?.windows(2).position(|end| end == b"\r\n")? + 3;
     let mut rest: Range<usize> = head..reply.len();
-    let mut boundary = BoundaryScanner::new();
+    let mut boundary = BoundaryScanner::default();
     Some(std::iter::from_fn(move || match boundary.find(&reply[rest.clone()], protocol) {
         Ok(BoundaryStatus::End(length)) => {
             let element = &reply[rest.start..rest.start + length];

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::prompts::run_after_prompt;
 use super::welcome::WelcomePage;
-use super::{App, AppMsg};
+use super::{App, AppMsg, Collaborator};
 use crate::command_line::{self, Defaults, DesktopArgs};
 use crate::i18n::tr;
 use crate::session::logins::Logins;
@@ -36,6 +36,21 @@ pub struct LaunchContext {
     pub state: PathBuf,
 }
 
+impl LaunchContext {
+    /// At most one `wake` message is in flight, because the session does not send another until the window
+    /// has drained the pending events.
+    pub(super) fn start_session(
+        &self,
+        server: &ServerAddress,
+        person: &Collaborator,
+        wake: Sender<()>,
+    ) -> std::io::Result<SessionHandle> {
+        let settings =
+            SessionSettings { server: server.clone(), person: person.clone(), state: self.state.clone() };
+        SessionHandle::start(settings, move || wake.emit(()))
+    }
+}
+
 impl App {
     /// Shows the welcome screen if the user has never chosen or used a server.
     pub(super) fn welcome_new_user(&mut self, sender: &ComponentSender<App>) {
@@ -43,7 +58,7 @@ impl App {
         if is_new && !self.start.flags.has_destination() {
             let to = sender.input_sender().clone();
             let welcome = self.welcome.insert(WelcomePage::new(move |link| to.emit(AppMsg::Connect(link))));
-            self.window.show_welcome(Some(welcome.widget()));
+            self.window.show_welcome(Some(welcome.root.upcast_ref()));
             welcome.focus();
         }
     }
@@ -75,20 +90,12 @@ impl App {
     /// Connects to the server in a link and saves the link. If the link is an invitation, it is first
     /// exchanged for a session. Switching to another member's account requires confirmation.
     pub(super) fn sign_in(&mut self, link: PageAddress, is_remembered: bool, sender: &ComponentSender<App>) {
-        let (logins, wake) = (Logins::new(&self.start.state), self.wake.clone());
+        let logins = Logins::new(&self.start.state);
         let defaults = Defaults { logins: logins.all(), ..self.start.defaults.clone() };
         let started =
             command_line::options(self.start.flags.with_link(&link), defaults).and_then(|options| {
-                let settings = SessionSettings {
-                    server: options.server.clone(),
-                    person: self.person.clone(),
-                    state: self.start.state.clone(),
-                };
-                Ok((
-                    SessionHandle::start(settings, move || wake.emit(()))
-                        .map_err(|error| error.to_string())?,
-                    options,
-                ))
+                let session = self.start.start_session(&options.server, &self.person, self.wake.clone());
+                Ok((session.map_err(|error| error.to_string())?, options))
             });
         let (session, options) = match started {
             Ok(started) => started,
@@ -101,7 +108,7 @@ impl App {
         self.close_page();
         self.window.sidebar.show(Vec::new(), None);
         let (api, to) = (session.api(), sender.input_sender().clone());
-        self.session.replace(session).into_iter().for_each(SessionHandle::close);
+        std::mem::replace(&mut self.session, session).close();
         self.server = options.server;
         (self.memory, self.last) = (StartupCache::read(&self.start.state, &self.server), None);
         self.show_cached_list();
@@ -112,11 +119,8 @@ impl App {
         }
         let switch = link.account_switch(&logins.all()).filter(|_| is_remembered);
         let is_switch = switch.is_some();
-        let answer: DialogResponse<()> = match (
-            switch,
-            link.invitation(),
-            self.window.flap.root().and_downcast::<gtk::Window>(),
-        ) {
+        let window = self.window.flap.root().and_downcast::<gtk::Window>();
+        let answer: DialogResponse<()> = match (switch, link.invitation(), window) {
             (Some([current, name]), Some(_), Some(window)) => {
                 let hint = tr!(
                     "You’re signed in as {current}, but this invitation is for {name}. If you switch, anything \
@@ -190,13 +194,8 @@ pub(super) fn open(
     page.add(&form);
     let known = Rows::add_to(&page, tr("Saved servers"));
     let here = server.base_url().and_then(|root| PageAddress::read(&root));
-    let panel = Panel::open(
-        around,
-        tr("Server and account"),
-        (620, 620),
-        &page,
-        Account { here, logins, to, own, made },
-    );
+    let parts = Account { here, logins, to, own, made };
+    let panel = Panel::open(around, tr("Server and account"), (620, 620), &page, parts);
     let link = field.downgrade();
     let sign_in = panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
         let link = link.upgrade().and_then(|link| PageAddress::from_input(&link.text()));
@@ -217,11 +216,8 @@ pub(super) fn open(
     }));
     let sign_out = panel.button(tr("Sign out"), tr("Sign out"), async |panel| panel.sign_out().await);
     sign_out.set_visible(server.has_token());
-    panel.parts.own.set([row(
-        &server.base_url().unwrap_or_else(|| server.to_string()),
-        "",
-        [sign_out.upcast()],
-    )]);
+    let address = server.base_url().unwrap_or_else(|| server.to_string());
+    panel.parts.own.set([row(&address, "", [sign_out.upcast()])]);
     // The rest of the dialog is only shown to members.
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {
@@ -253,12 +249,8 @@ impl Panel<Account> {
             Some(_) => tr("This is your last session. You’ll need a new invitation to sign back in."),
             None => tr("You’ll need a new invitation or link to sign back in."),
         };
-        let (Some(here), Some(())) = (
-            &self.parts.here,
-            dialogs::confirm(&self.window, [tr("Sign out?"), hint, tr("_Sign out")]).await,
-        ) else {
-            return Ok(());
-        };
+        let answer = dialogs::confirm(&self.window, [tr("Sign out?"), hint, tr("_Sign out")]);
+        let (Some(here), Some(())) = (&self.parts.here, answer.await) else { return Ok(()) };
         // This request may fail: a share link has no session to end, and the local token must be removed even
         // if the server is unreachable.
         let ended = self.api.send_command(Method::DELETE, "/session", Value::Null).await;
@@ -279,16 +271,12 @@ impl Panel<Account> {
     fn offer_sign_in_link(self: &Rc<Self>) {
         let label = tr("Email me a sign-in link");
         let send = self.button(label, label, async move |panel| {
-            if let Some(email) =
-                dialogs::prompt(&panel.window, [tr("Sign in"), "", tr("Email"), label], "").await
-            {
-                panel.api.send_command(Method::POST, "/session/link", json!({ "email": email })).await?;
-                panel.parts.made.set([row(
-                    tr("If this address belongs to a member, a sign-in link is on its way."),
-                    "",
-                    [],
-                )]);
-            }
+            let answer = dialogs::prompt(&panel.window, [tr("Sign in"), "", tr("Email"), label], "");
+            let Some(email) = answer.await else { return Ok(()) };
+
+            panel.api.send_command(Method::POST, "/session/link", json!({ "email": email })).await?;
+            let notice = tr("If this address belongs to a member, a sign-in link is on its way.");
+            panel.parts.made.set([row(notice, "", [])]);
             Ok(())
         });
         self.parts.own.extend([row(tr("Not signed in"), "", [send.upcast()])]);
@@ -322,10 +310,6 @@ impl Panel<Account> {
             }
             Ok(())
         });
-        self.parts.own.extend([row(
-            &title,
-            "",
-            [rename, email, device, sessions].map(Cast::upcast::<gtk::Widget>),
-        )]);
+        self.parts.own.extend([row(&title, "", [rename, email, device, sessions].map(Cast::upcast))]);
     }
 }

@@ -7,9 +7,8 @@ use crate::session::journal::StateDir;
 
 impl App {
     pub(super) fn connect_comments(&self) {
-        let Some(session) = &self.session else { return };
         let folder = StateDir::new(&self.start.state, &self.server.to_string());
-        self.window.comments.connect(CommentStore::new(folder, session.api()), &self.person.name);
+        self.window.comments.connect(CommentStore::new(folder, self.session.api()), &self.person.name);
     }
 
     /// Comments are unavailable when connected to a cluster without a document service.

@@ -49,8 +49,7 @@ impl App {
         window: &adw::ApplicationWindow,
         sender: &ComponentSender<App>,
     ) {
-        let Some(session) = &self.session else { return };
-        let (api, app) = (session.api(), sender.input_sender().clone());
+        let (api, app) = (self.session.api(), sender.input_sender().clone());
         spawn_task(window, tr("Couldn’t open the file"), async move |window| {
             let title =
                 if action == gtk::FileChooserAction::Open { tr("Open file") } else { tr("Open folder") };

@@ -12,10 +12,10 @@ impl App {
     /// Watches for changes until the session ends.
     pub(super) fn watch_inbox(&self, sender: &ComponentSender<App>) {
         self.window.sidebar.show_team_news(None, Vec::new());
-        let Some(api) = self.session.as_ref().filter(|_| self.server.has_token()).map(|it| it.api()) else {
+        if !self.server.has_token() {
             return;
-        };
-        let to = sender.input_sender().clone();
+        }
+        let (api, to) = (self.session.api(), sender.input_sender().clone());
         relm4::spawn_local(async move {
             let (mut changes, mut known) = (api.watch(ChangeTopic::List).await, None);
             while changes.recv().await.is_some() {

@@ -32,8 +32,8 @@ use crate::session::startup_cache::{LastDocument, StartupCache};
 use crate::session::status::ConnectionStatus;
 use crate::session::url::PageAddress;
 use crate::session::{
-    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, EventBatch, ListFilter, ServerAddress,
-    SessionHandle, SessionSettings,
+    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, EventBatch, ListFilter, SendError,
+    ServerAddress, SessionHandle,
 };
 use crate::ui::dialogs;
 
@@ -81,15 +81,7 @@ pub fn run(mut options: AppOptions, start: LaunchContext, locale: Locale) -> std
     app.allow_multiple_instances(true);
     let (wake, wakes) = relm4::channel();
     options.person = user::restore(&options.person, &start.flags);
-    let settings = SessionSettings {
-        server: options.server.clone(),
-        person: options.person.clone(),
-        state: start.state.clone(),
-    };
-    // At most one message is in flight, because the session does not invoke this callback again until the
-    // window has drained the pending events.
-    let sender = wake.clone();
-    let session = SessionHandle::start(settings, move || sender.emit(()))?;
+    let session = start.start_session(&options.server, &options.person, wake.clone())?;
     app.run::<App>(Init { session, wake, wakes, options, start, locale });
     Ok(())
 }
@@ -106,7 +98,7 @@ pub struct Init {
 
 /// The window's state.
 pub struct App {
-    session: Option<SessionHandle>,
+    session: SessionHandle,
     /// Signaled by a session when it has events.
     wake: relm4::Sender<()>,
     start: LaunchContext,
@@ -227,7 +219,7 @@ impl Component for App {
         relm4::spawn_local(init.wakes.forward(news, |()| AppMsg::News));
         quit_on_sigterm(sender.input_sender().clone());
         let mut app = App {
-            session: Some(init.session),
+            session: init.session,
             wake: init.wake,
             memory: StartupCache::read(&init.start.state, &init.options.server),
             last: None,
@@ -302,9 +294,7 @@ impl Component for App {
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
                 sender.input(AppMsg::ToPage(PageInput::Focus));
-                if let Some(Err(error)) = self.open.as_ref().map(|open| open.handle.remove_other_roots()) {
-                    self.window.toast(&error.to_string());
-                }
+                self.open.iter().for_each(|open| self.report(open.handle.remove_other_roots()));
             }
             AppMsg::Comment => self.window.comments.begin(),
             AppMsg::ToPage(input) if self.route_undo_to_comment(&input) => {}
@@ -316,11 +306,7 @@ impl Component for App {
                 None => drop(self.window.keys.discard()),
             },
             AppMsg::SearchDocuments => self.window.search_documents(),
-            AppMsg::Search(wanted) => {
-                if let Some(Err(error)) = self.session.as_ref().map(|session| session.search(wanted)) {
-                    self.window.toast(&error.to_string());
-                }
-            }
+            AppMsg::Search(wanted) => self.report(self.session.search(wanted)),
             AppMsg::Shortcuts => dialogs::show_shortcuts(root),
             AppMsg::About => dialogs::show_about(root),
             AppMsg::Closing if self.window.comments.has_drafts() => prompts::confirm_quit(root, &sender),
@@ -329,9 +315,7 @@ impl Component for App {
                 self.save_last_document();
                 resume::save_layout(root, &self.window.flap);
                 root.set_visible(false);
-                if let Some(session) = self.session.take() {
-                    session.close();
-                }
+                self.session.close();
                 relm4::main_application().quit();
             }
         }
@@ -350,9 +334,8 @@ fn quit_on_sigterm(app: relm4::Sender<AppMsg>) {
 impl App {
     /// Requests a new document and directs all subsequent keystrokes to it.
     fn create(&mut self, kind: DocumentKind, title: String, root: &adw::ApplicationWindow) {
-        let Some(session) = &self.session else { return };
         let folder = self.window.sidebar.folder();
-        if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title, folder }) {
+        if let Err(error) = self.session.request(DirectoryRequest::Create { id: None, kind, title, folder }) {
             return self.window.toast(&error.to_string());
         }
         self.is_creating = true;
@@ -373,9 +356,8 @@ impl App {
     }
 
     fn handle_session_events(&mut self, sender: &ComponentSender<App>) {
-        let Some(session) = &self.session else { return };
         let EventBatch { document, directory, found, created, has_new_copy, unsaved, notices } =
-            session.take();
+            self.session.take();
         let has_new_rows = directory.is_some() || found.is_some();
         if let Some(news) = document {
             self.handle_document_events(news, sender);
@@ -432,7 +414,7 @@ impl App {
             self.warn_unsaved(id, kind, sender);
         }
         for notice in notices {
-            self.window.toast(&notice.words);
+            self.window.toast(&notice);
         }
     }
 
@@ -503,7 +485,7 @@ impl App {
             if self.deleting.take_if(|deleted| *deleted == id).is_some() {
                 self.close_page();
             } else {
-                self.close_page_with_message(&closed.words);
+                self.close_page_with_message(&closed);
                 self.check_trash(id, sender);
             }
         }
@@ -534,11 +516,11 @@ impl App {
         if let DirectoryRequest::Delete(id) = &request {
             self.deleting = Some(id.clone());
         }
-        if let Some(session) = &self.session
-            && let Err(error) = session.request(request)
-        {
-            self.window.toast(&error.to_string());
-        }
+        self.report(self.session.request(request));
+    }
+
+    fn report(&self, sent: Result<(), SendError>) {
+        sent.unwrap_or_else(|error| self.window.toast(&error.to_string()));
     }
 
     fn title(&self, id: &DocumentId) -> String {

@@ -7,6 +7,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use relm4::prelude::*;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::other_roots::OtherRoots;
 use rustidocs_sheet::{InputContext, Locale};
 use shared::names::DocumentId;
@@ -16,7 +17,7 @@ use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
 use crate::session::collaborator::Peer;
 use crate::session::limits::HIDDEN_PAGES_MAX;
-use crate::session::replica::{CorruptReplicaError, SheetReplica, TextReplica};
+use crate::session::replica::{SheetReplica, TextReplica};
 use crate::session::status::DocumentStatus;
 use crate::session::{DocumentEntry, DocumentHandle, OpenRequestId, SendError};
 use crate::sheet::page::{SheetInit, SheetPage};
@@ -165,14 +166,13 @@ impl App {
         make: bool,
         sender: &ComponentSender<App>,
     ) -> Result<OpenDocument, SendError> {
-        let session = self.session.as_mut().ok_or(SendError::Ended)?;
         if let Some(index) = self.hidden.iter().position(|hidden| hidden.matches(id, kind)) {
-            session.show(&self.hidden[index].handle)?;
+            self.session.show(&self.hidden[index].handle)?;
             let open = OpenDocument { peers: Vec::new(), ..self.hidden.remove(index) };
             open.page.emit(PageInput::Returned);
             return Ok(open);
         }
-        let handle = session.open(id.clone(), kind, make)?;
+        let handle = self.session.open(id.clone(), kind, make)?;
         let Ok(page) = Page::launch(&handle, self.locale, sender) else {
             self.close_page_with_message(tr("Couldn’t open the document."));
             return Err(SendError::Ended);
@@ -195,9 +195,8 @@ impl App {
 
     /// Lets the session close the documents that no longer have a page.
     fn release_closed_pages(&self) {
-        if let Some(session) = &self.session {
-            session.retain(self.open.iter().chain(&self.hidden).map(|open| open.handle.opening_id).collect());
-        }
+        self.session
+            .retain(self.open.iter().chain(&self.hidden).map(|open| open.handle.opening_id).collect());
     }
 }
 
@@ -221,7 +220,7 @@ impl Page {
         handle: &DocumentHandle,
         locale: Locale,
         sender: &ComponentSender<App>,
-    ) -> Result<Page, CorruptReplicaError> {
+    ) -> Result<Page, EnginePanic> {
         let (handle, opening_id) = (handle.clone(), handle.opening_id);
         let (to, from) = (sender.input_sender(), move |output| AppMsg::FromPage(opening_id, output));
         Ok(match handle.kind {

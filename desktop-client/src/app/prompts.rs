@@ -15,6 +15,7 @@ use crate::session::DirectoryRequest;
 use crate::session::notice::NEEDS_CONNECTION;
 use crate::session::status::ConnectionStatus;
 use crate::session::url::path_segment;
+use crate::ui::dialogs::DialogResponse;
 use crate::ui::panel::PanelResult;
 use crate::ui::{audit, cluster, dialogs, history, inbox, members, share, trash};
 
@@ -54,7 +55,7 @@ impl App {
         root: &adw::ApplicationWindow,
         sender: &ComponentSender<App>,
     ) {
-        let Some(around) = self.session.as_ref().map(|session| (root, session.api())) else { return };
+        let around = (root, self.session.api());
         match ask {
             ServiceDialog::Name => self.prompt_for_name(around, sender),
             ServiceDialog::Inbox => {
@@ -113,8 +114,8 @@ impl App {
         sender: &ComponentSender<App>,
     ) {
         let id = id.or_else(|| self.open.as_ref().map(|open| open.handle.document.clone()));
-        let Some((id, session)) = id.zip(self.session.as_ref()) else { return };
-        let (api, title, name) = (session.api(), self.title(&id), path_segment(id.as_str()));
+        let Some(id) = id else { return };
+        let (api, title, name) = (self.session.api(), self.title(&id), path_segment(id.as_str()));
         let facts = self.window.sidebar.entry(&id).map(|entry| entry.facts).unwrap_or_default();
         let to = sender.input_sender().clone();
         match (ask, &self.open) {
@@ -130,10 +131,7 @@ impl App {
             (DocumentAction::Rename, _) => {
                 let answer =
                     dialogs::prompt(root, [tr("Rename document"), "", tr("Title"), tr("_Rename")], &title);
-                run_after_prompt(answer, sender, async move |title| {
-                    to.emit(AppMsg::Request(DirectoryRequest::Rename(id, title)));
-                    Ok(())
-                });
+                send_answer(answer, sender, |title| AppMsg::Request(DirectoryRequest::Rename(id, title)));
             }
             (DocumentAction::Delete, _) => {
                 let hint = match self.server.base_url() {
@@ -143,14 +141,9 @@ impl App {
                     }
                     None => tr("This document will be deleted for everyone. This can’t be undone."),
                 };
-                let answer = dialogs::confirm(
-                    root,
-                    [&tr!("Delete “{title}”?", title = dialogs::truncate_title(&title)), hint, tr("_Delete")],
-                );
-                run_after_prompt(answer, sender, async move |()| {
-                    to.emit(AppMsg::Request(DirectoryRequest::Delete(id)));
-                    Ok(())
-                });
+                let question = tr!("Delete “{title}”?", title = dialogs::truncate_title(&title));
+                let answer = dialogs::confirm(root, [&question, hint, tr("_Delete")]);
+                send_answer(answer, sender, |()| AppMsg::Request(DirectoryRequest::Delete(id)));
             }
             (DocumentAction::Star, _) => {
                 let method = if facts.starred { Method::DELETE } else { Method::PUT };
@@ -180,12 +173,9 @@ impl App {
                         folders.iter().rfind(|it| is_in_folder(&normalize_folder(&folder), &it.path));
                     if let Some(shared) = shared.filter(|it| !meta.shared_folders.contains(&it.id)) {
                         let question = tr!("Move to the shared folder “{folder}”?", folder = shared.path);
-                        if dialogs::confirm(&root, [&question, tr(share::INHERIT_HINT), tr("_Move")])
-                            .await
-                            .is_none()
-                        {
-                            return Ok(());
-                        }
+                        let answer =
+                            dialogs::confirm(&root, [&question, tr(share::INHERIT_HINT), tr("_Move")]);
+                        let Some(()) = answer.await else { return Ok(()) };
                     }
                     let address = format!("/documents/{name}");
                     api.send_command(Method::PATCH, &address, json!({ "folder": folder })).await
@@ -214,12 +204,10 @@ impl App {
 
     /// Adds a document to the list of recent documents. Errors are ignored.
     pub(super) fn mark_opened(&self, id: &DocumentId) {
-        let Some(api) = self.session.as_ref().filter(|_| self.server.base_url().is_some()).map(|it| it.api())
-        else {
-            return;
-        };
-        let path = format!("/recent/{}", path_segment(id.as_str()));
-        relm4::spawn_local(async move { api.send_command(Method::PUT, &path, Value::Null).await });
+        if self.server.base_url().is_some() {
+            let (api, path) = (self.session.api(), format!("/recent/{}", path_segment(id.as_str())));
+            relm4::spawn_local(async move { api.send_command(Method::PUT, &path, Value::Null).await });
+        }
     }
 
     fn is_online(&self) -> bool {
@@ -267,9 +255,15 @@ pub(super) fn run_after_prompt<T>(
 pub(super) fn confirm_quit(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
     let body = tr("Comments that you haven’t finished writing will be lost if you quit now.");
     let answer = dialogs::confirm(root, [tr("Discard comment drafts?"), body, tr("Discard")]);
+    send_answer(answer, sender, |()| AppMsg::Quit);
+}
+
+/// Sends a message to the app unless the user cancels.
+fn send_answer<T: 'static>(
+    answer: DialogResponse<T>,
+    sender: &ComponentSender<App>,
+    message: impl FnOnce(T) -> AppMsg + 'static,
+) {
     let to = sender.input_sender().clone();
-    run_after_prompt(answer, sender, async move |()| {
-        to.emit(AppMsg::Quit);
-        Ok(())
-    });
+    relm4::spawn_local(async move { answer.await.map(|answer| to.emit(message(answer))) });
 }

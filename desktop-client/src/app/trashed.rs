@@ -2,8 +2,10 @@
 
 use adw::prelude::*;
 use hyper::Method;
+use relm4::adw::StatusPage;
+use relm4::gtk;
+use relm4::gtk::Button;
 use relm4::prelude::*;
-use relm4::{adw, gtk};
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::history::schema::TrashStatus;
 use rustidocs_document::users::Access;
@@ -13,14 +15,14 @@ use shared::names::DocumentId;
 use super::prompts::run_after_prompt;
 use super::{App, AppMsg};
 use crate::i18n::tr;
+use crate::session::DirectoryError;
 use crate::session::url::path_segment;
-use crate::session::{DirectoryError, SessionHandle};
 use crate::ui::share;
 
 impl App {
     /// Checks whether a document is in the trash after it was closed or access to it was denied.
     pub(super) fn check_trash(&self, id: DocumentId, sender: &ComponentSender<App>) {
-        let Some(api) = self.session.as_ref().map(SessionHandle::api) else { return };
+        let api = self.session.api();
         let to = sender.input_sender().clone();
         relm4::spawn_local(async move {
             let name = path_segment(id.as_str());
@@ -37,17 +39,12 @@ impl App {
 
     /// Lets a member request access, unless they have navigated away or still have unsaved changes to copy.
     pub(super) fn offer_access_request(&mut self, id: &DocumentId, sender: &ComponentSender<App>) {
-        let Some(api) = self.session.as_ref().map(SessionHandle::api) else { return };
-        if self.open.as_ref().is_some_and(|open| open.handle.document != *id || open.status.unsaved > 0) {
+        let Some((page, ask)) = self.show_obstacle(id, "changes-prevent-symbolic", tr("Request access"))
+        else {
             return;
-        }
-        let ask =
-            gtk::Button::builder().label(tr("Request access")).css_classes(["pill", "suggested-action"]);
-        let (ask, name, sender) =
-            (ask.halign(gtk::Align::Center).build(), path_segment(id.as_str()), sender.clone());
-        let page =
-            adw::StatusPage::builder().icon_name("changes-prevent-symbolic").title(tr("You need access"));
-        let page = page.child(&ask).build();
+        };
+        page.set_title(tr("You need access"));
+        let (api, name, sender) = (self.session.api(), path_segment(id.as_str()), sender.clone());
         let weak = page.downgrade();
         ask.connect_clicked(move |_| {
             let (api, name, page) = (api.clone(), name.clone(), weak.upgrade());
@@ -57,8 +54,6 @@ impl App {
                 Ok(())
             });
         });
-        self.close_page();
-        self.window.show_trash_notice(&page);
     }
 
     /// Shows the trash notice, unless the user has navigated away or still has unsaved changes to copy.
@@ -68,16 +63,11 @@ impl App {
         status: &TrashStatus,
         sender: &ComponentSender<App>,
     ) {
-        let Some(api) = self.session.as_ref().map(SessionHandle::api) else { return };
-        if self.open.as_ref().is_some_and(|open| open.handle.document != *id || open.status.unsaved > 0) {
+        let api = self.session.api();
+        let Some((page, restore)) = self.show_obstacle(id, "user-trash-symbolic", tr("Restore")) else {
             return;
-        }
-        let restore = gtk::Button::builder()
-            .label(tr("Restore"))
-            .css_classes(["pill", "suggested-action"])
-            .halign(gtk::Align::Center)
-            .visible(status.can_restore)
-            .build();
+        };
+        restore.set_visible(status.can_restore);
         let (path, sender) = (format!("/trash/{}/restore", path_segment(id.as_str())), sender.clone());
         restore.connect_clicked(move |_| {
             let (api, path, to) = (api.clone(), path.clone(), sender.input_sender().clone());
@@ -87,17 +77,24 @@ impl App {
                 Ok(())
             });
         });
-        let hint = if status.can_restore {
+        page.set_title(&tr!("“{title}” is in the trash", title = status.title));
+        page.set_description(Some(if status.can_restore {
             tr("Restore it to open it again.")
         } else {
             tr("Ask its owner to restore it.")
-        };
-        let page = adw::StatusPage::builder()
-            .icon_name("user-trash-symbolic")
-            .title(tr!("“{title}” is in the trash", title = status.title))
-            .description(hint)
-            .child(&restore);
+        }));
+    }
+
+    /// Replaces a document with a notice and a button, unless it has unsaved edits or another one is open.
+    fn show_obstacle(&mut self, id: &DocumentId, icon: &str, verb: &str) -> Option<(StatusPage, Button)> {
+        if self.open.as_ref().is_some_and(|open| open.handle.document != *id || open.status.unsaved > 0) {
+            return None;
+        }
+        let button = Button::builder().label(verb).css_classes(["pill", "suggested-action"]).build();
+        button.set_halign(gtk::Align::Center);
+        let page = StatusPage::builder().icon_name(icon).child(&button).build();
         self.close_page();
-        self.window.show_trash_notice(&page.build());
+        self.window.show_trash_notice(&page);
+        Some((page, button))
     }
 }

@@ -17,7 +17,7 @@ const FORM_WIDTH_MAX: i32 = 480;
 
 /// The welcome screen.
 pub(super) struct WelcomePage {
-    root: gtk::Box,
+    pub(super) root: gtk::Box,
     field: gtk::Entry,
     status: gtk::Label,
     /// The link for the current connection attempt. It is only saved once the server responds.
@@ -56,10 +56,6 @@ impl WelcomePage {
         WelcomePage { root, field, status, link: None }
     }
 
-    pub(super) fn widget(&self) -> &gtk::Widget {
-        self.root.upcast_ref()
-    }
-
     pub(super) fn focus(&self) {
         self.field.grab_focus();
     }
@@ -85,13 +81,11 @@ impl WelcomePage {
 }
 
 fn hosting_card() -> gtk::Box {
-    let card = gtk::Box::new(gtk::Orientation::Vertical, 8);
-    card.set_css_classes(&["card", "hosting-card"]);
-    card.append(&label(tr("Host your own server"), "heading"));
-    card.append(&label(tr("Run this command in a terminal, then paste the link that it prints."), "body"));
+    let hint = label(tr("Run this command in a terminal, then paste the link that it prints."), "body");
     let command = label(HOST_COMMAND, "monospace");
     command.set_selectable(true);
-    card.append(&command);
+    let card = vbox(8, &[&label(tr("Host your own server"), "heading"), &hint, &command]);
+    card.set_css_classes(&["card", "hosting-card"]);
     card
 }
 

@@ -16,16 +16,17 @@ use crate::i18n::tr;
 use crate::page::PageInput;
 use crate::session::Listing;
 use crate::session::status::DocumentStatus;
-use crate::ui::accessible::{menu_button, with_accessible_name};
+use crate::ui::accessible::{menu_button, tool_button};
 use crate::ui::adaptive::show_if_fits;
 use crate::ui::banner::Banner;
 use crate::ui::collaborators::Collaborators;
 use crate::ui::comments::Comments;
+use crate::ui::controls::add_action;
 use crate::ui::icons::flat_button;
 use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
-use crate::ui::widgets::append_all;
+use crate::ui::widgets::{append_all, vbox};
 use crate::ui::{empty, style};
 
 const EMPTY: &str = "empty";
@@ -89,23 +90,19 @@ impl MainWindow {
         let share = flat_button("share", tr("Share"));
         share.set_action_name(Some("win.share"));
         let header = page_header(&flap, &title, &share, &main_menu(sender));
-        let content = gtk::Box::builder()
-            .orientation(gtk::Orientation::Vertical)
-            .hexpand(true)
-            .width_request(PAGE_WIDTH_MIN)
-            .build();
-        content.append(&header);
+        let content = vbox(0, &[&header]);
+        content.set_hexpand(true);
+        content.set_width_request(PAGE_WIDTH_MIN);
         let remove = sender.input_sender().clone();
         let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
         let notices = sender.input_sender().clone();
         let comments =
             Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
-        header.pack_end(&show_if_fits(comments.button()));
-        header.pack_end(&show_if_fits(people.widget()));
-        append_all(&content, &[comments.widget(), other_roots.widget(), banner.widget()]);
+        header.pack_end(&show_if_fits(&comments.button));
+        header.pack_end(&show_if_fits(&people.button));
+        append_all(&content, &[&comments.flap, &other_roots.banner.revealer, &banner.revealer]);
         let name_prompt = super::user::name_prompt();
-        content.append(&name_prompt);
-        content.append(status.widget());
+        append_all(&content, &[&name_prompt, &status.root]);
         flap.set_content(Some(&content));
         flap.set_flap(Some(&sidebar_pane(&sidebar)));
         let toasts = adw::ToastOverlay::new();
@@ -113,9 +110,8 @@ impl MainWindow {
         root.set_content(Some(&toasts));
         let toggle = gio::PropertyAction::new("sidebar", &flap, "reveal-flap");
         root.add_action(&toggle);
-        let (show_comments, panel) = (gio::SimpleAction::new("comments", None), comments.widget().clone());
-        show_comments.connect_activate(move |_, _| panel.set_reveal_flap(!panel.reveals_flap()));
-        root.add_action(&show_comments);
+        let panel = comments.flap.clone();
+        add_action(root, "comments", move || panel.set_reveal_flap(!panel.reveals_flap()));
         relm4::main_application().set_accels_for_action("win.sidebar", &["F9"]);
         let closing = sender.input_sender().clone();
         root.connect_close_request(move |_| {
@@ -148,12 +144,10 @@ impl MainWindow {
 
     /// Shows a page. `can_share` is true if the document has a shareable address.
     pub(super) fn show_page(&self, page: &gtk::Widget, can_share: bool) {
-        if let Some(earlier) = self.stack.child_by_name(PAGE) {
-            self.stack.remove(&earlier);
-        }
+        self.remove_page(PAGE);
         self.stack.add_named(page, Some(PAGE));
         self.stack.set_visible_child_name(PAGE);
-        self.status.widget().set_visible(true);
+        self.status.root.set_visible(true);
         self.status.set_summary("");
         self.share.set_visible(can_share);
         self.enable("share", can_share);
@@ -186,9 +180,13 @@ impl MainWindow {
     }
 
     pub(super) fn show_trash_notice(&self, page: &adw::StatusPage) {
-        self.stack.child_by_name(TRASHED).inspect(|earlier| self.stack.remove(earlier));
+        self.remove_page(TRASHED);
         self.stack.add_named(page, Some(TRASHED));
         self.leave_page(TRASHED);
+    }
+
+    fn remove_page(&self, name: &str) {
+        self.stack.child_by_name(name).inspect(|page| self.stack.remove(page));
     }
 
     /// Discards keystrokes typed for a document that will not load, and notifies the user.
@@ -201,11 +199,9 @@ impl MainWindow {
 
     fn leave_page(&self, instead: &str) {
         self.discard_type_ahead();
-        if let Some(page) = self.stack.child_by_name(PAGE) {
-            self.stack.remove(&page);
-        }
+        self.remove_page(PAGE);
         self.stack.set_visible_child_name(instead);
-        self.status.widget().set_visible(false);
+        self.status.root.set_visible(false);
         self.share.set_visible(false);
         for action in ["share", "comments", "save-file", "print", "history"] {
             self.enable(action, false);
@@ -258,7 +254,8 @@ impl MainWindow {
         self.status.show(status);
         self.comments.set_status(status);
         let is_reader = !status.can_write() && status.trouble.is_none();
-        self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
+        let icon = if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" };
+        self.banner.icon.set_icon_name(Some(icon));
         self.banner.set_message(status.banner().as_deref());
         self.other_roots.set_removable(status.access.role == AccessRole::Admin);
         let actions = [
@@ -295,10 +292,9 @@ fn page_header(
     share: &gtk::Button,
     menu: &gtk::MenuButton,
 ) -> adw::HeaderBar {
-    let toggle: gtk::ToggleButton = with_accessible_name(tr("Show documents"));
+    let toggle: gtk::ToggleButton = tool_button(tr("Show documents"));
     toggle.set_icon_name("sidebar-show-symbolic");
     toggle.set_tooltip_text(Some(tr("Documents (F9)")));
-    toggle.set_focus_on_click(false);
     flap.bind_property("reveal-flap", &toggle, "active").bidirectional().sync_create().build();
     if let Some(label) =
         title.first_child().and_then(|lines| lines.first_child()).and_downcast::<gtk::Label>()
@@ -329,13 +325,9 @@ fn sidebar_pane(sidebar: &Sidebar) -> gtk::Box {
         .show_end_title_buttons(false)
         .build();
     header.pack_start(&new);
-    let side = gtk::Box::builder()
-        .orientation(gtk::Orientation::Vertical)
-        .width_request(SIDEBAR_WIDTH)
-        .css_classes(["background"])
-        .build();
-    side.append(&header);
-    side.append(sidebar.widget());
+    let side = vbox(0, &[&header, &sidebar.root]);
+    side.set_width_request(SIDEBAR_WIDTH);
+    side.add_css_class("background");
     side
 }
 

@@ -1,5 +1,6 @@
 //! Backoff between connection attempts.
 
+use rustidocs_runtime::client::backoff;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::time::Duration;
 
@@ -14,24 +15,20 @@ const LONGEST: Duration = Duration::from_secs(5);
 /// Exponential backoff with jitter, so clients do not all reconnect to a restarted service at the same time.
 #[derive(Debug)]
 pub struct Backoff {
-    attempt: u32,
+    delays: backoff::Backoff,
     rng: Rng,
 }
 
 impl Backoff {
     /// Creates a backoff that starts at the initial delay.
     pub fn new(rng: Rng) -> Backoff {
-        Backoff { attempt: 0, rng }
+        Backoff { delays: backoff::Backoff::new(FIRST, LONGEST), rng }
     }
 
     /// Returns the next delay: a random value between half the current limit and the full limit. The limit
     /// doubles up to the maximum delay.
     pub fn next_delay(&mut self) -> Duration {
-        let bound = FIRST.saturating_mul(1 << self.attempt.min(16)).min(LONGEST);
-        self.attempt = self.attempt.saturating_add(1);
-        let half = bound / 2;
-        let jitter = self.rng.below(u64::try_from(half.as_millis()).unwrap_or(u64::MAX) + 1);
-        half + Duration::from_millis(jitter)
+        self.delays.next_delay(&mut self.rng)
     }
 
     /// Records that a connection closed after being open for `time`. If it was open for at least
@@ -39,7 +36,7 @@ impl Backoff {
     pub fn reset_if_stable(&mut self, time: Duration) -> bool {
         let held = time >= LINK_HELD_MIN;
         if held {
-            self.attempt = 0;
+            self.delays.reset();
         }
         held
     }

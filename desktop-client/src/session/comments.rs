@@ -2,8 +2,7 @@
 //! Command ids ensure that the service applies each command only once, even if two windows send it.
 
 use std::cell::RefCell;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use hyper::Method;
 use rustidocs_document::users::Author;
@@ -16,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::names::{DocumentId, path_segment};
 
-use super::journal::StateDir;
+use super::journal::{StateDir, replace_file};
 use super::{Api, DirectoryError};
 use crate::i18n::tr;
 
@@ -120,7 +119,7 @@ impl CommentStore {
         let id = Some(format!("{:012x}{:016x}", now_ms(), rng::random_u64()));
         let command = CommentCommand { id, name: Some(name.to_owned()), key: Some(self.key()), action };
         let unsent = PendingCommand { document: document.to_string(), command, refusal: None };
-        replace_file(&self.path(unsent.id()), &json!(unsent).to_string(), true)
+        replace_file(&self.path(unsent.id()), json!(unsent).to_string(), true)
             .map_err(|error| tr!("Couldn’t save the comment on this computer: {error}.", error))?;
         self.unsent.borrow_mut().push(unsent);
         Ok(())
@@ -149,7 +148,7 @@ impl CommentStore {
         if let Some(unsent) = self.unsent.borrow_mut().iter_mut().find(|it| it.id() == id) {
             unsent.refusal = refusal;
             // If this fails, the command is resent the next time the app starts.
-            let _ = replace_file(&self.path(id), &json!(unsent).to_string(), true);
+            let _ = replace_file(&self.path(id), json!(unsent).to_string(), true);
         }
     }
 
@@ -177,7 +176,7 @@ impl CommentStore {
         // If caching fails, the app just shows fewer comments when started offline.
         let _ = match &list.threads {
             Some(threads) if threads.is_empty() => fs::remove_file(file),
-            Some(threads) => replace_file(&file, &serde_json::to_string(threads).unwrap_or_default(), false),
+            Some(threads) => replace_file(&file, serde_json::to_string(threads).unwrap_or_default(), false),
             None => Ok(()),
         };
         Ok(list)
@@ -213,18 +212,4 @@ pub fn new_thread(id: String, anchor: CommentAnchor, suggestion: Option<String>)
 
 fn address(document: &str) -> String {
     format!("/documents/{}/comments", path_segment(document))
-}
-
-/// Atomically replaces a file, making it readable only by its owner.
-fn replace_file(path: &Path, json: &str, is_durable: bool) -> io::Result<()> {
-    let (folder, beside) =
-        (path.parent().unwrap_or(path), path.with_extension(rng::random_u64().to_string()));
-    fs::create_private_dir(folder)?;
-    if is_durable {
-        fs::create_private(&beside, json.as_bytes())?;
-    } else {
-        fs::write(&beside, json).and_then(|()| fs::make_private(&beside))?;
-    }
-    fs::rename(&beside, path)?;
-    if is_durable { fs::sync_dir(folder) } else { Ok(()) }
 }

@@ -3,8 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use rustidocs_runtime::{fs, rng};
+use rustidocs_runtime::fs;
 
+use super::journal::replace_file;
 use super::url::PageAddress;
 
 /// Maximum number of links remembered.
@@ -47,11 +48,8 @@ impl Logins {
     }
 
     fn write(&self, links: impl Iterator<Item = PageAddress>) -> io::Result<()> {
-        self.0.parent().map_or(Ok(()), fs::create_private_dir)?;
-        let beside = self.0.with_extension(format!("{:016x}", rng::random_u64()));
         let lines: Vec<String> = links.take(LOGINS_MAX).map(|link| link.link()).collect();
-        fs::create_private(&beside, lines.join("\n").as_bytes())?;
-        fs::rename(&beside, &self.0)
+        replace_file(&self.0, lines.join("\n"), true)
     }
 }
 

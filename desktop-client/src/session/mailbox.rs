@@ -20,7 +20,6 @@ use tokio::sync::Notify;
 use super::collaborator::Peer;
 use super::directory::{DirectoryError, ListFilter, Listing};
 use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
-use super::notice::UserNotice;
 use super::status::DocumentStatus;
 
 /// Maximum number of queued notices, to avoid overwhelming the user.
@@ -47,7 +46,7 @@ pub struct EventBatch {
     /// Hidden documents whose edits cannot be saved because the document was deleted or access was revoked.
     pub unsaved: Vec<(DocumentId, DocumentKind)>,
     /// Messages for the user.
-    pub notices: Vec<UserNotice>,
+    pub notices: Vec<String>,
 }
 
 /// Changes to the open document since the last batch.
@@ -68,7 +67,7 @@ pub struct DocumentEvents {
     /// True if the page must be replaced, because it lacks content that updates cannot provide.
     pub is_stale: bool,
     /// The reason the page must close, if any.
-    pub closed: Option<UserNotice>,
+    pub closed: Option<String>,
 }
 
 /// The mailbox. The session and the UI each hold a clone.
@@ -118,7 +117,7 @@ impl Mailbox {
     }
 
     /// Adds a message for the user.
-    pub fn notify(&self, notice: UserNotice) {
+    pub fn notify(&self, notice: String) {
         self.post(|batch| {
             if batch.notices.len() < NOTICES_MAX && !batch.notices.contains(&notice) {
                 batch.notices.push(notice);
@@ -188,13 +187,13 @@ mod tests {
                     .await;
             });
             for _ in 0..1_000 {
-                mailbox.notify(UserNotice::new("something"));
+                mailbox.notify("something".into());
                 sleep(Duration::from_millis(1)).await;
             }
             assert_eq!(woken.load(Ordering::Relaxed), 1);
             assert_eq!(mailbox.take(1).notices.len(), 1);
             for _ in 0..160 {
-                mailbox.notify(UserNotice::new("something"));
+                mailbox.notify("something".into());
                 sleep(Duration::from_millis(1)).await;
                 mailbox.take(1);
             }

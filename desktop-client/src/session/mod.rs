@@ -90,7 +90,7 @@ pub struct SessionSettings {
 pub struct SessionHandle {
     commands: mpsc::Sender<SessionCommand>,
     mailbox: Mailbox,
-    thread: Thread,
+    thread: Option<Thread>,
     last_opening_id: OpenRequestId,
     /// The currently visible page, whose events are delivered to the window.
     shown: OpenRequestId,
@@ -143,7 +143,7 @@ impl SessionHandle {
             in_use: Default::default(),
         };
         let (_, thread) = Thread::start("session", Worker::new(context).run(receiver, window))?;
-        Ok(SessionHandle { commands, mailbox, thread, last_opening_id: 0, shown: 0 })
+        Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0, shown: 0 })
     }
 
     /// Opens a document. The previous document is hidden, and disconnects once its edits are saved. If `make`
@@ -218,11 +218,11 @@ impl SessionHandle {
 
     /// Shuts down the session and joins its thread, which briefly tries to save pending edits. Edits that are
     /// still unsaved remain in the journal.
-    pub fn close(self) {
+    pub fn close(&mut self) {
         // The thread keeps draining the queue until it receives this command, so this call only blocks while
         // the queue is full.
         let _ = self.commands.blocking_send(SessionCommand::Shutdown);
-        let _ = self.thread.join();
+        let _ = self.thread.take().map(Thread::join);
     }
 
     fn send(&self, command: SessionCommand) -> Result<(), SendError> {

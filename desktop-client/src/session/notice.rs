@@ -5,20 +5,6 @@ use crate::i18n::{msgid, tr, tr_dynamic};
 /// Shown when the user tries to change the document list while offline.
 pub const NEEDS_CONNECTION: &str = msgid("This action isn’t available offline. Reconnect and try again.");
 
-/// A one-sentence message to display in a toast or on a page.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UserNotice {
-    /// The message.
-    pub words: String,
-}
-
-impl UserNotice {
-    /// Creates a notice with this message.
-    pub fn new(words: impl Into<String>) -> UserNotice {
-        UserNotice { words: words.into() }
-    }
-}
-
 /// Translates an error and formats it as a sentence, capitalized and ending in a period.
 pub fn to_sentence(words: &str) -> String {
     // The service words this error for API clients.

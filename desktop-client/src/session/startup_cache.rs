@@ -4,14 +4,14 @@
 use std::path::Path;
 
 use rustidocs_editor::Command;
-use rustidocs_runtime::{fs, rng};
+use rustidocs_runtime::fs;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use shared::names::DocumentId;
 
 use super::directory::Meta;
-use super::journal::StateDir;
+use super::journal::{StateDir, replace_file};
 use super::{DocumentEntry, ServerAddress};
 
 const LIST: &str = "list.json";
@@ -113,17 +113,9 @@ impl StartupCache {
 
     /// Replaces a file atomically, because another window may be reading it.
     fn store(&self, name: &str, value: &impl Serialize) {
-        let root = self.folder.root();
-        let beside = root.join(format!("{name}.{:016x}", rng::random_u64()));
-        let write = || {
-            fs::create_private_dir(root)?;
-            fs::write(&beside, serde_json::to_vec(value)?)?;
-            fs::make_private(&beside)?;
-            fs::rename(&beside, root.join(name))
-        };
+        let write = || replace_file(&self.folder.root().join(name), serde_json::to_vec(value)?, false);
         if let Err(error) = write() {
             tracing::warn!(%error, name, "failed to save app state to disk");
-            let _ = fs::remove_file(&beside);
         }
     }
 }

@@ -14,7 +14,7 @@ use super::changes::{ChangeTopic, watch};
 use super::directory::{Directory, DirectoryError, DirectoryRequest, ListFilter};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpenRequestId};
-use super::notice::{NEEDS_CONNECTION, UserNotice};
+use super::notice::NEEDS_CONNECTION;
 use super::prefetch::Prefetcher;
 use super::room::driver::{Driver, RoomCommand, RoomContext, RoomOptions, random_client_id};
 use crate::i18n::tr;
@@ -205,9 +205,9 @@ impl Worker {
             match execute(&lister.directory, mailbox, request, deleted).await {
                 Ok(()) => {}
                 Err(DirectoryError::Unreachable) => {
-                    return mailbox.notify(UserNotice::new(tr(NEEDS_CONNECTION)));
+                    return mailbox.notify(tr(NEEDS_CONNECTION).to_owned());
                 }
-                Err(error) => return mailbox.notify(UserNotice::new(error.to_string())),
+                Err(error) => return mailbox.notify(error.to_string()),
             }
             lister.list(wanted).await;
         });

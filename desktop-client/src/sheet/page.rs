@@ -85,7 +85,7 @@ impl Component for SheetPage {
     fn init(init: SheetInit, root: gtk::Box, sender: ComponentSender<Self>) -> ComponentParts<Self> {
         let parts = SheetWidgets::new();
         let find = FindBar::new(tr("Find in sheet"));
-        let replace = ReplaceBar::new(find.widget());
+        let replace = ReplaceBar::new(&find.bar);
         root.append(parts.tools.widget());
         let row = gtk::Box::default();
         parts.bar.widget().set_hexpand(true);
@@ -93,7 +93,7 @@ impl Component for SheetPage {
         row.append(parts.tools.formula_buttons());
         root.append(&row);
         root.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
-        root.append(find.widget());
+        root.append(&find.bar);
         root.append(replace.widget());
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
         let notice = BusyIndicator::opening();
@@ -117,13 +117,13 @@ impl Component for SheetPage {
                 let _ = notes.send(SheetEvent::Binding(note));
             });
         binding.attach_charts(&cells);
-        let (finder, found) = (Rc::downgrade(&binding), find.count_label().clone());
+        let (finder, found) = (Rc::downgrade(&binding), find.found.clone());
         find.connect_event(move |event| {
             if let Some(binding) = finder.upgrade() {
                 found.set_label(&binding.find(event));
             }
         });
-        let found = find.count_label().clone();
+        let found = find.found.clone();
         replace.connect_event(weak::handler(&binding, move |it, event| found.set_label(&it.replace(event))));
         let model = SheetPage {
             binding,

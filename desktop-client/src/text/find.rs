@@ -23,16 +23,15 @@ pub(super) fn create_search_bars(
     let context = sourceview5::SearchContext::builder().buffer(buffer).settings(&settings).build();
     context.set_highlight(true);
     let bar = FindBar::new(tr("Find in document"));
-    let finder =
-        Rc::new(TextSearch { view: view.clone(), context, settings, found: bar.count_label().clone() });
+    let finder = Rc::new(TextSearch { view: view.clone(), context, settings, found: bar.found.clone() });
     finder.context.connect_occurrences_count_notify(weak::signal(&finder, |finder| finder.show_count()));
-    let replace = ReplaceBar::new(bar.widget()).for_text();
+    let replace = ReplaceBar::new(&bar.bar).for_text();
     view.bind_property("editable", replace.widget(), "visible").sync_create().build();
     let search = Rc::downgrade(&finder);
     replace.connect_event(weak::handler(input, move |input, event| {
         search.upgrade().inspect(|search| search.replace(input, event));
     }));
-    let (keys, search) = (gtk::EventControllerKey::new(), bar.widget().downgrade());
+    let (keys, search) = (gtk::EventControllerKey::new(), bar.bar.downgrade());
     keys.connect_key_pressed(move |_, key, _, _| {
         let search = search.upgrade().filter(|_| key == gtk::gdk::Key::Escape);
         search.inspect(|search| search.set_search_mode(false)).is_some().into()

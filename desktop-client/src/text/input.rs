@@ -12,6 +12,7 @@ use bytes::Bytes;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_document::TextDocument;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::text::VisibleText;
 use rustidocs_markdown::{Splice, fit_to_table, keep_caret_in_cell};
 use shared::limits::DOCUMENT_BYTES_MAX;
@@ -21,7 +22,7 @@ use super::passage::{Passage, RestartPoint};
 use crate::session::DocumentHandle;
 use crate::session::collaborator::Caret;
 use crate::session::outgoing::OutgoingEdits;
-use crate::session::replica::{CorruptReplicaError, TextReplica, UndoOutcome, ViewChange};
+use crate::session::replica::{TextReplica, UndoOutcome, ViewChange};
 use crate::ui::weak;
 
 /// A buffer and its replica, which always have the same text.
@@ -280,12 +281,12 @@ impl BufferBinding {
         (self.edited)();
     }
 
-    fn submit(&self, update: Result<Option<Bytes>, CorruptReplicaError>) {
+    fn submit(&self, update: Result<Option<Bytes>, EnginePanic>) {
         let Ok(Some(update)) = update else { return self.failed.set(true) };
         self.outgoing.push(update);
     }
 
-    fn show_undo_outcome(&self, undone: Result<UndoOutcome, CorruptReplicaError>) {
+    fn show_undo_outcome(&self, undone: Result<UndoOutcome, EnginePanic>) {
         let Ok(undone) = undone else { return self.failed.set(true) };
         let Some(update) = undone.update else { return };
         self.show(&undone.changes);

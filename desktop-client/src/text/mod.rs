@@ -183,10 +183,10 @@ impl Component for TextPage {
         clipboard::bind(&model.view, &model.tools);
         model.schedule_count(&sender);
         root.append(model.tools.widget());
-        root.append(find.widget());
+        root.append(&find.bar);
         root.append(replace.widget());
         root.append(&scroller);
-        root.append(model.banner.widget());
+        root.append(&model.banner.revealer);
         links::bind_completion(&model.tools.editing, &root);
         ComponentParts { model, widgets: () }
     }

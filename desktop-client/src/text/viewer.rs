@@ -3,6 +3,7 @@
 use std::cell::Cell;
 
 use relm4::gtk;
+use rustidocs_document::guard::EnginePanic;
 use sourceview5::prelude::*;
 
 use super::follow_color_scheme;
@@ -10,7 +11,7 @@ use super::input::BufferBinding;
 use super::preview::{Preview, PreviewMode};
 use super::view::DocumentView;
 use crate::session::DocumentHandle;
-use crate::session::replica::{CorruptReplicaError, TextReplica};
+use crate::session::replica::TextReplica;
 use crate::ui::accessible::with_accessible_name;
 
 /// Returns the view and its scrolled window. Images and charts are loaded through `handle`.
@@ -19,7 +20,7 @@ pub(crate) fn build(
     text: &str,
     is_markdown: bool,
     handle: &DocumentHandle,
-) -> Result<(gtk::TextView, gtk::ScrolledWindow), CorruptReplicaError> {
+) -> Result<(gtk::TextView, gtk::ScrolledWindow), EnginePanic> {
     let (buffer, view): (_, DocumentView) = (sourceview5::Buffer::new(None), with_accessible_name(name));
     buffer.set_highlight_matching_brackets(false);
     buffer.set_text(text);

@@ -84,12 +84,8 @@ mod imp {
         fn measure(&self, row: &gtk::Widget, way: gtk::Orientation, width: i32) -> (i32, i32, i32, i32) {
             if way == Horizontal {
                 let narrowest = children(row).map(|it| it.measure(Horizontal, -1).0).max().unwrap_or(0);
-                return (
-                    narrowest,
-                    total_size(children(row).map(|it| natural_size(&it, Horizontal))),
-                    -1,
-                    -1,
-                );
+                let widest = total_size(children(row).map(|it| natural_size(&it, Horizontal)));
+                return (narrowest, widest, -1, -1);
             }
             let height = total_size(
                 lines(row, if width < 0 { i32::MAX } else { width }).iter().map(|it| line_height(it)),
@@ -120,13 +116,11 @@ mod imp {
     fn lines(row: &gtk::Widget, width: i32) -> Vec<Vec<gtk::Widget>> {
         let mut lines: Vec<Vec<gtk::Widget>> = Vec::new();
         for child in children(row) {
+            let needed = |line: &[gtk::Widget]| {
+                total_size(line.iter().chain([&child]).map(|it| natural_size(it, Horizontal)))
+            };
             match lines.last_mut() {
-                Some(line)
-                    if total_size(line.iter().chain([&child]).map(|it| natural_size(it, Horizontal)))
-                        <= width =>
-                {
-                    line.push(child);
-                }
+                Some(line) if needed(line) <= width => line.push(child),
                 _ => lines.push(vec![child]),
             }
         }

@@ -84,15 +84,10 @@ impl Panel<AuditDialog> {
 
     async fn export(&self) -> PanelResult {
         let action = gtk::FileChooserAction::Save;
-        let Some(file) =
-            choose_file(&self.window, action, tr("Export"), tr("_Save"), Some("audit-log.csv")).await
-        else {
-            return Ok(());
-        };
-        let csv = self
-            .api
-            .fetch_bytes(Method::GET, &format!("/audit/export?{}", self.query(None)), Body::Empty)
-            .await?;
+        let file = choose_file(&self.window, action, tr("Export"), tr("_Save"), Some("audit-log.csv"));
+        let Some(file) = file.await else { return Ok(()) };
+        let path = format!("/audit/export?{}", self.query(None));
+        let csv = self.api.fetch_bytes(Method::GET, &path, Body::Empty).await?;
         fs::write(file, csv).map_err(|error| DirectoryError::Refused(error.to_string()))
     }
 }

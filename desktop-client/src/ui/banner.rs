@@ -4,13 +4,15 @@
 use gtk::prelude::*;
 use relm4::gtk;
 
+use super::widgets::append_all;
+
 /// A banner that slides in. libadwaita 1.2 has no such widget.
 #[derive(Debug, Clone)]
 pub struct Banner {
-    revealer: gtk::Revealer,
-    icon: gtk::Image,
+    pub(crate) revealer: gtk::Revealer,
+    pub(crate) icon: gtk::Image,
     label: gtk::Label,
-    inner: gtk::Box,
+    pub(super) inner: gtk::Box,
 }
 
 impl Banner {
@@ -25,8 +27,7 @@ impl Banner {
             .accessible_role(gtk::AccessibleRole::Alert)
             .build();
         let inner = gtk::Box::builder().spacing(10).halign(gtk::Align::Center).hexpand(true).build();
-        inner.append(&icon);
-        inner.append(&label);
+        append_all(&inner, &[&icon, &label]);
         row.append(&inner);
         let revealer = gtk::Revealer::builder()
             .transition_type(gtk::RevealerTransitionType::SlideUp)
@@ -41,21 +42,6 @@ impl Banner {
             }
         });
         Banner { revealer, icon, label, inner }
-    }
-
-    /// Adds a button after the text.
-    pub fn append(&self, button: &gtk::Button) {
-        self.inner.append(button);
-    }
-
-    /// Changes the icon.
-    pub fn set_icon(&self, name: &str) {
-        self.icon.set_icon_name(Some(name));
-    }
-
-    /// The widget.
-    pub fn widget(&self) -> &gtk::Revealer {
-        &self.revealer
     }
 
     /// Shows the given message, or hides the banner if there is no message.

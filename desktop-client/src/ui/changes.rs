@@ -130,10 +130,8 @@ fn grid(sheet: &SheetChanges, authors: &[Contributor]) -> gtk::Box {
     });
     let page = vbox(6, &[&gtk::ScrolledWindow::builder().child(&list).vexpand(true).build()]);
     if sheet.omitted > 0 {
-        page.append(&gtk::Label::new(Some(&tr!(
-            "rows and columns not shown: {count}",
-            count = sheet.omitted
-        ))));
+        let note = tr!("rows and columns not shown: {count}", count = sheet.omitted);
+        page.append(&gtk::Label::new(Some(&note)));
     }
     page
 }

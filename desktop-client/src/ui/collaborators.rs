@@ -22,7 +22,7 @@ const DISCS_MAX: usize = 4;
 /// The header avatars and the popover.
 #[derive(Debug)]
 pub struct Collaborators {
-    button: gtk::MenuButton,
+    pub(crate) button: gtk::MenuButton,
     discs: gtk::Box,
     list: gtk::ListBox,
     shown: RefCell<Vec<Collaborator>>,
@@ -50,11 +50,6 @@ impl Collaborators {
         Collaborators { button, discs, list, shown: RefCell::default() }
     }
 
-    /// The widget for the header.
-    pub fn widget(&self) -> &gtk::MenuButton {
-        &self.button
-    }
-
     /// Hides the widget when no document is open.
     pub fn hide(&self) {
         self.button.set_visible(false);
@@ -72,9 +67,7 @@ impl Collaborators {
             return;
         }
         self.discs.remove_all();
-        while let Some(row) = self.list.first_child() {
-            self.list.remove(&row);
-        }
+        self.list.remove_all();
         self.list.append(&row(own, &tr!("{name} (you)", name = own.name)));
         for person in &people {
             self.list.append(&row(person, &person.name));

@@ -8,44 +8,32 @@ use crate::i18n::tr;
 
 /// The page shown when no document is open.
 pub fn no_document() -> adw::StatusPage {
-    let new_text = gtk::Button::builder()
-        .label(tr("New document"))
-        .action_name("win.new-text")
-        .css_classes(["pill", "suggested-action"])
-        .build();
-    let new_sheet = gtk::Button::builder()
-        .label(tr("New spreadsheet"))
-        .action_name("win.new-sheet")
-        .css_classes(["pill"])
-        .build();
-    let buttons = wrap_box([new_text, new_sheet]);
+    let button =
+        |label, action| gtk::Button::builder().label(label).action_name(action).css_classes(["pill"]).build();
+    let new_text = button(tr("New document"), "win.new-text");
+    new_text.add_css_class("suggested-action");
+    let buttons = wrap_box([new_text, button(tr("New spreadsheet"), "win.new-sheet")]);
     buttons.set_halign(gtk::Align::Center);
-    adw::StatusPage::builder()
-        .icon_name("x-office-document-symbolic")
-        .title(tr("Start collaborating"))
+    page("x-office-document-symbolic", tr("Start collaborating"))
         .description(tr("Open a document or create a new one. Collaborators see your changes in real time."))
         .child(&buttons)
-        .vexpand(true)
         .build()
 }
 
 /// The page shown when a document is forcibly closed. The caller sets its description to the reason.
 pub fn closed() -> adw::StatusPage {
-    adw::StatusPage::builder()
-        .icon_name("dialog-warning-symbolic")
-        .title(tr("Document closed"))
-        .vexpand(true)
-        .build()
+    page("dialog-warning-symbolic", tr("Document closed")).build()
 }
 
 /// The page shown when the app is offline and has no local copy of the document.
 pub fn unavailable() -> adw::StatusPage {
-    adw::StatusPage::builder()
-        .icon_name("network-offline-symbolic")
-        .title(tr("Document unavailable"))
+    page("network-offline-symbolic", tr("Document unavailable"))
         .description(tr(
             "This document isn’t available offline. It will open as soon as it can be downloaded.",
         ))
-        .vexpand(true)
         .build()
+}
+
+fn page(icon: &str, title: &str) -> adw::builders::StatusPageBuilder {
+    adw::StatusPage::builder().icon_name(icon).title(title).vexpand(true)
 }

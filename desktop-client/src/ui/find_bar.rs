@@ -1,6 +1,5 @@
 //! The find bar, shared by all document types. It is hidden until the user presses Ctrl+F.
 
-use gtk::glib;
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
@@ -24,9 +23,9 @@ pub enum FindEvent {
 /// The find bar.
 #[derive(Debug, Clone)]
 pub struct FindBar {
-    bar: gtk::SearchBar,
+    pub(crate) bar: gtk::SearchBar,
     entry: gtk::SearchEntry,
-    found: gtk::Label,
+    pub(crate) found: gtk::Label,
     previous: gtk::Button,
     next: gtk::Button,
 }
@@ -45,31 +44,16 @@ impl FindBar {
         FindBar { bar, entry, found, previous, next }
     }
 
-    /// The widget.
-    pub fn widget(&self) -> &gtk::SearchBar {
-        &self.bar
-    }
-
-    /// Returns the match count label. The editor sets its text.
-    pub fn count_label(&self) -> &gtk::Label {
-        &self.found
-    }
-
     /// Calls `on_event` for every event. The bar owns `on_event`, so `on_event` must not keep a strong
     /// reference to the bar.
     pub fn connect_event(&self, on_event: impl Fn(FindEvent) + Clone + 'static) {
         let report = on_event.clone();
         self.entry.connect_search_changed(move |entry| report(FindEvent::Words(entry.text().into())));
-        let report = on_event.clone();
-        self.entry.connect_next_match(move |_| report(FindEvent::Next));
-        let report = on_event.clone();
-        self.entry.connect_activate(move |_| report(FindEvent::Next));
-        let report = on_event.clone();
-        self.entry.connect_previous_match(move |_| report(FindEvent::Previous));
-        let report = on_event.clone();
-        self.next.connect_clicked(move |_| report(FindEvent::Next));
-        let report = on_event.clone();
-        self.previous.connect_clicked(move |_| report(FindEvent::Previous));
+        self.entry.connect_next_match(reporting(FindEvent::Next, on_event.clone()));
+        self.entry.connect_activate(reporting(FindEvent::Next, on_event.clone()));
+        self.entry.connect_previous_match(reporting(FindEvent::Previous, on_event.clone()));
+        self.next.connect_clicked(reporting(FindEvent::Next, on_event.clone()));
+        self.previous.connect_clicked(reporting(FindEvent::Previous, on_event.clone()));
         let keys = gtk::EventControllerKey::new();
         let report = on_event.clone();
         keys.set_propagation_phase(gtk::PropagationPhase::Capture);
@@ -77,9 +61,8 @@ impl FindBar {
             let back = key == gtk::gdk::Key::Return && modifiers.contains(gtk::gdk::ModifierType::SHIFT_MASK);
             if back {
                 report(FindEvent::Previous);
-                return glib::Propagation::Stop;
             }
-            glib::Propagation::Proceed
+            back.into()
         });
         self.entry.add_controller(keys);
         self.bar.connect_search_mode_enabled_notify(move |bar| {
@@ -98,4 +81,8 @@ impl FindBar {
         self.entry.grab_focus();
         self.entry.select_region(0, -1);
     }
+}
+
+fn reporting<W>(event: FindEvent, report: impl Fn(FindEvent)) -> impl Fn(&W) {
+    move |_| report(event.clone())
 }

@@ -19,7 +19,7 @@ use super::panel::{
     Panel, PanelResult, author_display_name, format_date_time, join_details, local_time, row,
 };
 use super::widgets::scrolled;
-use super::{changes, dialogs};
+use super::{changes, dialogs, weak};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, DocumentHandle};
@@ -78,11 +78,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     toggle.set_tooltip_text(Some(tr("Show versions")));
     content.bind_property("reveal-flap", &toggle, "active").bidirectional().sync_create().build();
     content.bind_property("folded", &toggle, "visible").sync_create().build();
-    list.connect_row_activated(glib::clone!(
-        #[weak]
-        content,
-        move |_, _| content.set_reveal_flap(!content.is_folded())
-    ));
+    let collapse = weak::callback(&content, |content| content.set_reveal_flap(!content.is_folded()));
+    list.connect_row_activated(move |_, _| collapse());
     let parts = HistoryDialog {
         path: format!("/documents/{}", path_segment(id.as_str())),
         list,
@@ -109,19 +106,13 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         let asked =
             dialogs::prompt(&panel.window, [tr("Name current version"), "", tr("Name"), tr("_Save")], "");
         let Some(name) = asked.await else { return Ok(()) };
-        panel
-            .api
-            .send_command(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
-            .await?;
+        let path = format!("{}/versions", panel.parts.path);
+        panel.api.send_command(Method::POST, &path, json!({ "name": name })).await?;
         panel.read().await
     }));
     let restore = panel.button(tr("Restore"), tr("Restore this version"), async |panel| {
-        panel
-            .restore_or_revert(
-                &format!("versions/{}/restore", panel.id_at(panel.selected_index())),
-                Value::Null,
-            )
-            .await
+        let path = format!("versions/{}/restore", panel.id_at(panel.selected_index()));
+        panel.restore_or_revert(&path, Value::Null).await
     });
     restore.add_css_class("suggested-action");
     restore.set_sensitive(false);
@@ -129,12 +120,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     let older = panel.button(tr("Show more"), tr("Show more"), async |panel| panel.load_older().await);
     older.set_visible(false);
     left.append(panel.parts.older.get_or_init(|| older));
-    let weak = Rc::downgrade(&panel);
-    panel.parts.list.connect_row_activated(move |_, _| {
-        if let Some(panel) = weak.upgrade() {
-            panel.run(async |panel| panel.show().await.map(drop));
-        }
-    });
+    let show = weak::callback(&panel, |panel| panel.run(async |panel| panel.show().await.map(drop)));
+    panel.parts.list.connect_row_activated(move |_, _| show());
     panel.run(async |panel| panel.read().await);
 }
 
@@ -143,9 +130,7 @@ impl Panel<HistoryDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let HistoryDialog { list, versions, mode, .. } = &self.parts;
         versions.take();
-        while let Some(row) = list.row_at_index(0) {
-            list.remove(&row);
-        }
+        std::iter::from_fn(|| list.row_at_index(0)).for_each(|row| list.remove(&row));
         self.add_row(tr("Current version"), "");
         self.load_older().await?;
         list.select_row(list.row_at_index(0).as_ref());

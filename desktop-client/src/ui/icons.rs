@@ -63,7 +63,7 @@ fn draw(name: &str, context: &cairo::Context, color: &gdk::RGBA, scale: i32) -> 
 
 /// An icon with a color bar underneath that shows the active cell's color.
 pub(crate) struct ColorIcon {
-    area: gtk::DrawingArea,
+    pub(crate) area: gtk::DrawingArea,
     color: Rc<Cell<Option<gdk::RGBA>>>,
 }
 
@@ -75,10 +75,6 @@ impl ColorIcon {
             paint(context, &shown.get().unwrap_or(*text), (3.0, 16.0, 14.0, 3.0));
         });
         ColorIcon { area, color }
-    }
-
-    pub(crate) fn widget(&self) -> &gtk::DrawingArea {
-        &self.area
     }
 
     pub(crate) fn show(&self, color: Option<gdk::RGBA>) {

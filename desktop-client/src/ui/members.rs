@@ -39,20 +39,15 @@ struct MembersDialog {
 /// Shows a new invitation or API token. `issued` is the response from the service at `root`.
 pub fn show_credential(rows: &Rows, root: &str, issued: &Value) {
     let name = issued["member"]["name"].as_str().unwrap_or_default();
-    match (issued["address"].as_str(), issued["token"].as_str().unwrap_or_default()) {
-        (Some(address), _) => {
-            let hint = tr(
-                "This single-use link expires in 7 days. Copy it now, as you won’t be able to see it again.",
-            );
-            rows.show_copyable(&tr!("Invitation for {name}", name), format!("{root}{address}"), hint);
-        }
-        (None, token) => {
-            rows.show_copyable(
-                &tr!("Token for {name}", name),
-                token.to_owned(),
-                tr("Copy this token now. You won’t be able to see it again."),
-            );
-        }
+    if let Some(address) = issued["address"].as_str() {
+        let hint =
+            tr("This single-use link expires in 7 days. Copy it now, as you won’t be able to see it again.");
+        rows.show_copyable(&tr!("Invitation for {name}", name), format!("{root}{address}"), hint);
+    } else {
+        let token = issued["token"].as_str().unwrap_or_default();
+        let hint = tr("Copy this token now. You won’t be able to see it again.");
+
+        rows.show_copyable(&tr!("Token for {name}", name), token.to_owned(), hint);
     }
 }
 
@@ -65,14 +60,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
         form.add(widget);
     }
     page.add(&form);
-    let parts = MembersDialog {
-        root,
-        name,
-        email,
-        role,
-        made: Rows::add_to(&page, ""),
-        list: Rows::add_to(&page, tr("Members")),
-    };
+    let [made, list] = ["", tr("Members")].map(|title| Rows::add_to(&page, title));
+    let parts = MembersDialog { root, name, email, role, made, list };
     let panel = Panel::open(around, tr("Members"), (760, 680), &page, parts);
     let invite = panel.button(tr("Invite"), tr("Invite"), async |panel| panel.add(false).await);
     invite.add_css_class("suggested-action");
@@ -118,11 +107,8 @@ impl Panel<MembersDialog> {
         let told = join_details(&[email.as_deref().unwrap_or_default(), told]);
         let budget = self.budget_button(id, name, *budget);
         if own == Some(id) {
-            return Some(row(
-                name,
-                &told,
-                [gtk::Label::new(Some(label_for(&ROLES, role))).upcast(), budget.upcast()],
-            ));
+            let role = gtk::Label::new(Some(label_for(&ROLES, role)));
+            return Some(row(name, &told, [role.upcast(), budget.upcast()]));
         }
         let (path, question) = (format!("/members/{id}"), tr!("Remove {name}?", name));
         let (changed, invitations) = (path.clone(), format!("{path}/invitations"));

@@ -18,7 +18,7 @@ const NAMES_MAX: usize = 3;
 
 /// The banner.
 pub struct OtherRootsBanner {
-    banner: Banner,
+    pub(crate) banner: Banner,
     button: gtk::Button,
     /// The names and size of the extra data, shown in the confirmation dialog.
     data: Rc<RefCell<String>>,
@@ -29,19 +29,20 @@ impl OtherRootsBanner {
     pub fn new(window: &adw::ApplicationWindow, remove: impl Fn() + Clone + 'static) -> OtherRootsBanner {
         let banner = Banner::new("dialog-warning-symbolic");
         let button = gtk::Button::builder().label(tr("Remove…")).valign(gtk::Align::Center).build();
-        banner.append(&button);
+        banner.inner.append(&button);
         let data = Rc::new(RefCell::new(String::new()));
         let shown = Rc::clone(&data);
         button.connect_clicked(weak::signal(window, move |window| {
-            let data = shown.borrow().clone();
-            confirm(window, &data, remove.clone());
+            let body = tr!(
+                "This will remove {data} for everyone, including any apps that rely on it. This can’t be \
+                 undone.",
+                data = shown.borrow()
+            );
+            let answer = dialogs::confirm(window, [tr("Remove data from other apps?"), &body, tr("_Remove")]);
+            let remove = remove.clone();
+            relm4::spawn_local(async move { answer.await.map(|()| remove()) });
         }));
         OtherRootsBanner { banner, button, data }
-    }
-
-    /// Returns the widget.
-    pub fn widget(&self) -> &gtk::Revealer {
-        self.banner.widget()
     }
 
     /// Shows the banner for the given root types, unless they are the document's only content.
@@ -65,13 +66,4 @@ impl OtherRootsBanner {
     pub fn set_removable(&self, is_offered: bool) {
         self.button.set_visible(is_offered);
     }
-}
-
-fn confirm(window: &adw::ApplicationWindow, data: &str, remove: impl Fn() + 'static) {
-    let body = tr!(
-        "This will remove {data} for everyone, including any apps that rely on it. This can’t be undone.",
-        data
-    );
-    let answer = dialogs::confirm(window, [tr("Remove data from other apps?"), &body, tr("_Remove")]);
-    relm4::spawn_local(async move { answer.await.map(|()| remove()) });
 }

@@ -109,15 +109,8 @@ pub fn open(
     let made = Rows::add_to(&page, "");
     page.add(&form);
     let links = Rows::add_to(&page, tr("Links"));
-    let parts = ShareDialog {
-        id: path_segment(id.as_str()),
-        is_folder: false,
-        member: access.member.clone(),
-        notices: [above, below],
-        people,
-        made,
-        links,
-    };
+    let (name, member, notices) = (path_segment(id.as_str()), access.member.clone(), [above, below]);
+    let parts = ShareDialog { id: name, is_folder: false, member, notices, people, made, links };
     let can_request = access.member.is_some() && access.role < AccessRole::Write;
     let height = match (access.links, can_request) {
         (true, _) => 680,
@@ -158,15 +151,12 @@ pub fn open(
         form.add(widget);
     }
     let make = panel.button(tr("Create link"), tr("Create link"), async move |panel| {
-        let body =
-            json!({ "role": selected_value(&role, &ROLES), "expires": selected_value(&end, &ENDS), "name": entry_text(&name) });
+        let (role, expires) = (selected_value(&role, &ROLES), selected_value(&end, &ENDS));
+        let body = json!({ "role": role, "expires": expires, "name": entry_text(&name) });
         let link: Value = panel.api.call(Method::POST, &format!("/links/{}", panel.parts.id), body).await?;
         let address = format!("{root}{}", link["address"].as_str().unwrap_or_default());
-        panel.parts.made.show_copyable(
-            tr("New link"),
-            address,
-            tr("Copy this link now. You won’t be able to see it again."),
-        );
+        let hint = tr("Copy this link now. You won’t be able to see it again.");
+        panel.parts.made.show_copyable(tr("New link"), address, hint);
         panel.load_links().await.map(drop)
     });
     make.add_css_class("suggested-action");
@@ -278,10 +268,8 @@ impl Panel<ShareDialog> {
 
     async fn load_members(self: &Rc<Self>) -> PanelResult {
         if let Some(sharing) = self.sharing().await? {
-            self.show_members(
-                &sharing,
-                &self.api.fetch_field::<Vec<TeamMember>>("/members", "members").await?,
-            );
+            let members: Vec<TeamMember> = self.api.fetch_field("/members", "members").await?;
+            self.show_members(&sharing, &members);
         }
         Ok(())
     }

@@ -41,7 +41,7 @@ const VIEWS: [(DocumentListView, &str); 5] = [
 /// The list of documents, with its search field.
 #[derive(Debug)]
 pub struct Sidebar {
-    root: gtk::Box,
+    pub(crate) root: gtk::Box,
     list: gtk::ListBox,
     search: gtk::SearchEntry,
     views: gtk::DropDown,
@@ -101,12 +101,10 @@ impl Sidebar {
         let stack = gtk::Stack::new();
         stack.add_named(&words, Some("words"));
         stack.add_named(&scroller, Some("list"));
-        let root = vbox(0, &[&search]);
         let views: gtk::DropDown = with_accessible_name(tr("View"));
         views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, words)| tr(words)))));
         views.add_css_class("sidebar-search");
         views.set_visible(false);
-        root.append(&views);
         let button =
             |label, action| gtk::Button::builder().label(label).action_name(action).hexpand(true).build();
         let share_folder = button(tr("Share folder"), "win.share-folder");
@@ -118,24 +116,18 @@ impl Sidebar {
             .bind_property("selected", &folder_actions, "visible")
             .transform_to(|_, at: u32| Some(at >= VIEWS.len() as u32))
             .build();
-        root.append(&folder_actions);
-        root.append(&stack);
         let inbox = button(tr("Inbox"), "win.inbox");
         inbox.add_css_class("sidebar-sign-in");
-        root.append(&inbox);
-        root.set_hexpand(false);
-        let sign_in = gtk::Button::builder()
-            .label(tr("Sign in…"))
-            .action_name("win.account")
-            .css_classes(["sidebar-sign-in"])
-            .build();
+        let sign_in = button(tr("Sign in…"), "win.account");
+        sign_in.add_css_class("sidebar-sign-in");
         // Shown while the list cannot be loaded.
         words
             .bind_property("label", &sign_in, "visible")
             .transform_to(|_, words: String| Some(!words.is_empty() && words != tr(NO_DOCUMENTS)))
             .sync_create()
             .build();
-        root.append(&sign_in);
+        let root = vbox(0, &[&search, &views, &folder_actions, &stack, &inbox, &sign_in]);
+        root.set_hexpand(false);
 
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
         let known = Rc::clone(&rows);
@@ -147,23 +139,15 @@ impl Sidebar {
         });
         sort_and_filter(&list, &rows, &search, &views);
         let known = Rc::clone(&rows);
-        let changed = Rc::new(glib::clone!(
-            #[weak]
-            list,
-            #[weak]
-            not_found,
-            #[weak]
-            search,
-            #[weak]
-            views,
-            move || {
-                known.borrow_mut().values_mut().for_each(|row| row.found = None);
-                not_found.set_label(tr("Searching…"));
-                list.invalidate_filter();
-                list.invalidate_sort();
-                searched(current_filter(&search, &views));
-            }
-        ));
+        let (status, inputs) = (not_found.clone(), (search.downgrade(), views.downgrade()));
+        let changed = Rc::new(weak::callback(&list, move |list| {
+            let Some((search, views)) = inputs.0.upgrade().zip(inputs.1.upgrade()) else { return };
+            known.borrow_mut().values_mut().for_each(|row| row.found = None);
+            status.set_label(tr("Searching…"));
+            list.invalidate_filter();
+            list.invalidate_sort();
+            searched(current_filter(&search, &views));
+        }));
         let chose = Rc::clone(&changed);
         views.connect_selected_notify(move |_| chose());
         search.connect_search_changed(move |_| changed());
@@ -186,11 +170,6 @@ impl Sidebar {
             recent: RefCell::default(),
             found: RefCell::default(),
         }
-    }
-
-    /// The widget.
-    pub fn widget(&self) -> &gtk::Box {
-        &self.root
     }
 
     /// Focuses the search field.
@@ -248,12 +227,8 @@ impl Sidebar {
     fn update_folders(&self, entries: &[DocumentEntry]) {
         let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
         let (mut folders, shared) = (BTreeSet::new(), self.shared.borrow());
-        for folder in entries
-            .iter()
-            .map(|entry| &entry.facts.folder)
-            .chain(&*shared)
-            .filter(|folder| !folder.is_empty())
-        {
+        let paths = entries.iter().map(|entry| &entry.facts.folder).chain(&*shared);
+        for folder in paths.filter(|folder| !folder.is_empty()) {
             folders.extend(folder.match_indices('/').map(|(at, _)| &folder[..at]).chain([folder.as_str()]));
         }
         let mut at = VIEWS.len() as u32;
@@ -360,13 +335,14 @@ impl Sidebar {
             return;
         }
         self.list.select_row(row.as_ref());
-        let (list, scroller) = (self.list.downgrade(), self.scroller.downgrade());
-        // A new row is not positioned until the next layout pass.
-        glib::timeout_add_local_once(LAYOUT_WAIT, move || {
-            if let (Some(list), Some(scroller)) = (list.upgrade(), scroller.upgrade()) {
-                reveal(&list, &scroller);
+        let adjustment = self.scroller.vadjustment();
+        let reveal = weak::callback(&self.list, move |list| {
+            if let Some(area) = list.selected_row().and_then(|row| row.compute_bounds(list)) {
+                adjustment.clamp_page(area.y().into(), (area.y() + area.height()).into());
             }
         });
+        // A new row is not positioned until the next layout pass.
+        glib::timeout_add_local_once(LAYOUT_WAIT, reveal);
     }
 }
 
@@ -449,26 +425,6 @@ fn row_for_widget<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBox
     rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
 }
 
-/// Scrolls the selected row into view.
-fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
-    let area = list.selected_row().and_then(|row| row.compute_bounds(list));
-    if let Some(area) = area {
-        let (start, end) = (f64::from(area.y()), f64::from(area.y() + area.height()));
-        scroller.vadjustment().clamp_page(start, end);
-    }
-}
-
-/// Returns the icon for a document kind: a blue page or a green grid, as in the web app. The theme's document
-/// and spreadsheet icons look too similar.
-fn kind_icon(kind: DocumentKind) -> gtk::DrawingArea {
-    let (icon, class) = match kind {
-        DocumentKind::Text => (icon("text"), "document-icon"),
-        DocumentKind::Sheet => (icon("sheet"), "success"),
-    };
-    icon.add_css_class(class);
-    icon
-}
-
 fn row(entry: DocumentEntry) -> Row {
     let label = gtk::Label::builder()
         .label(&entry.title)
@@ -480,41 +436,33 @@ fn row(entry: DocumentEntry) -> Row {
     let facts =
         gtk::Label::builder().xalign(0.0).ellipsize(pango::EllipsizeMode::End).single_line_mode(true).build();
     facts.set_css_classes(&["caption", "dim-label"]);
-    let lines =
-        gtk::Box::builder().orientation(gtk::Orientation::Vertical).valign(gtk::Align::Center).build();
-    let above = hbox(4, &[&label]);
-    lines.append(&above);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
-    let below = gtk::Box::builder().spacing(8).build();
     let offline: gtk::Image = with_accessible_name(tr("Available offline"));
     offline.set_icon_name(Some("emblem-ok-symbolic"));
     offline.set_tooltip_text(Some(tr("Available offline")));
     offline.set_pixel_size(12);
     offline.add_css_class("success");
     offline.set_visible(false);
-    append_all(&below, &[&offline, &time, &facts]);
-    lines.append(&below);
     let more = menu_button(tr("Document options"));
     more.set_icon_name("view-more-symbolic");
     more.set_valign(gtk::Align::Center);
     more.set_css_classes(&["flat", "more"]);
-    above.append(&more);
+    let lines = vbox(0, &[&hbox(4, &[&label, &more]), &hbox(8, &[&offline, &time, &facts])]);
+    lines.set_valign(gtk::Align::Center);
     let content = gtk::Box::builder().spacing(10).css_classes(["document-row"]).build();
-    content.append(&kind_icon(entry.kind));
-    content.append(&lines);
-    let kind = match entry.kind {
-        DocumentKind::Text => tr("document"),
-        DocumentKind::Sheet => tr("spreadsheet"),
+    // A blue page or a green grid, as in the web app. The theme's two icons look too similar.
+    let (icon, class, kind) = match entry.kind {
+        DocumentKind::Text => (icon("text"), "document-icon", tr("document")),
+        DocumentKind::Sheet => (icon("sheet"), "success", tr("spreadsheet")),
     };
+    icon.add_css_class(class);
+    append_all(&content, &[&icon, &lines]);
     let row: gtk::ListBoxRow = with_accessible_name(&format!("{}, {kind}", entry.title));
     row.set_widget_name(entry.id.as_str());
     row.set_child(Some(&content));
     let click = gtk::GestureClick::builder().button(gtk::gdk::BUTTON_SECONDARY).build();
-    click.connect_pressed(glib::clone!(
-        #[weak]
-        more,
-        move |_, _, _, _| more.popup()
-    ));
+    let popup = weak::callback(&more, gtk::MenuButton::popup);
+    click.connect_pressed(move |_, _, _, _| popup());
     row.add_controller(click);
     populate_row(Row { row, time, facts, offline, more, entry, found: None })
 }

@@ -13,7 +13,7 @@ use crate::session::status::{DocumentStatus, Severity};
 /// The status bar.
 #[derive(Debug, Clone)]
 pub struct StatusBar {
-    root: gtk::Box,
+    pub(crate) root: gtk::Box,
     icon: gtk::Image,
     saved: gtk::Label,
     summary: gtk::Label,
@@ -36,11 +36,6 @@ impl StatusBar {
         let root = gtk::Box::builder().spacing(6).css_classes(["status-bar", "toolbar"]).build();
         append_all(&root, &[&icon, &saved, &summary]);
         StatusBar { root, icon, saved, summary, shown: Rc::default() }
-    }
-
-    /// The widget.
-    pub fn widget(&self) -> &gtk::Box {
-        &self.root
     }
 
     /// Shows the connection and save status.

@@ -25,21 +25,12 @@ pub(crate) fn append_all(parent: &gtk::Box, children: &[&dyn AsRef<gtk::Widget>]
 
 /// Wraps `child` in a vertically scrolling area that fills the available height.
 pub(crate) fn scrolled(child: &impl IsA<gtk::Widget>) -> gtk::ScrolledWindow {
-    gtk::ScrolledWindow::builder()
-        .child(child)
-        .hscrollbar_policy(gtk::PolicyType::Never)
-        .vexpand(true)
-        .build()
+    scroller(child).vexpand(true).build()
 }
 
 /// Wraps `child` in a vertically scrolling area that grows with it, up to `height_max` pixels.
 pub(crate) fn scrolled_up_to(height_max: i32, child: &impl IsA<gtk::Widget>) -> gtk::ScrolledWindow {
-    gtk::ScrolledWindow::builder()
-        .child(child)
-        .hscrollbar_policy(gtk::PolicyType::Never)
-        .propagate_natural_height(true)
-        .max_content_height(height_max)
-        .build()
+    scroller(child).propagate_natural_height(true).max_content_height(height_max).build()
 }
 
 /// Draws text with its top-left corner at the given point.
@@ -54,4 +45,8 @@ pub(crate) fn draw_layout(
     snapshot.translate(&graphene::Point::new(x, y));
     snapshot.append_layout(layout, color);
     snapshot.restore();
+}
+
+fn scroller(child: &impl IsA<gtk::Widget>) -> gtk::builders::ScrolledWindowBuilder {
+    gtk::ScrolledWindow::builder().child(child).hscrollbar_policy(gtk::PolicyType::Never)
 }

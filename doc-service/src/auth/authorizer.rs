@@ -102,25 +102,20 @@ pub enum ListScope {
 impl Auth {
     /// Creates the service's authorizer. If no keys are configured, everyone has full access.
     pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
-        let (changes, _) = broadcast::channel(LINK_CHANGES_MAX);
         let revocations = Arc::new(Revocations::new(client.clone()));
-        let (links, catalog) =
-            (Links::new(client.clone(), revocations.clone()), Catalog::new(client.clone()));
-        let (members, audit) =
-            (Members::new(client.clone(), revocations.clone()), Audit::new(client.clone()));
         Auth {
             allowed_origins,
-            links,
-            members,
+            links: Links { client: client.clone(), revocations: revocations.clone() },
+            members: Members::new(client.clone(), revocations.clone()),
             revocations,
-            audit,
+            audit: Audit::new(client.clone()),
             quotas: Arc::default(),
             keys,
+            catalog: Catalog::new(client.clone()),
             client,
-            catalog,
             request_rates: KeyedRateLimiter::default(),
             email_changes: KeyedRateLimiter::default(),
-            changes,
+            changes: broadcast::Sender::new(LINK_CHANGES_MAX),
         }
     }
 

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 pub use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::{Budget, TeamMember};
+use serde::de::{Deserialize, DeserializeOwned};
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
 use shared::names::DEFAULT_WORKSPACE;
@@ -128,20 +129,20 @@ impl Claims {
     /// [`TokenValidationError::Early`] or [`TokenValidationError::Expired`] if the token is not valid at
     /// `now_s`.
     pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, TokenValidationError> {
-        let role = string_claim(raw_claims, "role", "role must be a string")?
+        let role = claim::<String>(raw_claims, "role", "role must be a string")?
             .ok_or(TokenValidationError::Claim("role is missing"))?;
         let role = role
             .parse()
             .map_err(|_| TokenValidationError::Claim("role must be read, comment, write or admin"))?;
-        let name = validate_user(string_claim(raw_claims, "name", "name must be a string")?)?;
-        let id = validate_user(string_claim(raw_claims, "sub", "sub must be a string")?)?;
+        let name = user_claim(raw_claims, "name", "name must be a string")?;
+        let id = user_claim(raw_claims, "sub", "sub must be a string")?;
         let expires = time_claim(raw_claims, "exp", "exp must be a timestamp")?;
         let begins = time_claim(raw_claims, "nbf", "nbf must be a timestamp")?;
         let scope = scope(raw_claims)?;
         let link = match raw_claims.get("link") {
             None | Some(Value::Null | Value::Bool(false)) => None,
             Some(Value::Bool(true)) if matches!(scope, TokenScope::Document(_)) => {
-                let id = string_claim(raw_claims, "jti", "jti must be a string")?;
+                let id = claim::<String>(raw_claims, "jti", "jti must be a string")?;
                 Some(id.ok_or(TokenValidationError::Claim("jti is required for links"))?)
             }
             Some(_) => {
@@ -151,7 +152,7 @@ impl Claims {
         if begins.is_some_and(|begins| begins > now_s + CLOCK_SKEW_S) {
             return Err(TokenValidationError::Early);
         }
-        let pass = string_claim(raw_claims, "rustidocs_pass", "rustidocs_pass must be a string")?;
+        let pass = claim::<String>(raw_claims, "rustidocs_pass", "rustidocs_pass must be a string")?;
         let identity = Some(Identity { name, id });
         let claims = Claims { scope, role, identity, expires, link, pass, ..Claims::unrestricted() };
         if claims.is_expired(now_s) { Err(TokenValidationError::Expired) } else { Ok(claims) }
@@ -221,14 +222,17 @@ impl Claims {
 }
 
 fn scope(raw_claims: &RawClaims) -> Result<TokenScope, TokenValidationError> {
-    let document = string_claim(raw_claims, "document", "document must be a string")?;
-    let workspace = string_claim(raw_claims, "workspace", "workspace must be a string")?;
+    let document = claim::<String>(raw_claims, "document", "document must be a string")?;
+    let workspace = claim::<String>(raw_claims, "workspace", "workspace must be a string")?;
     let everything = match raw_claims.get("everything") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(true)) => true,
         Some(_) => return Err(TokenValidationError::Claim("`everything` must be true")),
     };
-    match (document, patterns(raw_claims)?, workspace, everything) {
+    let invalid = "documents must be a list of ids or prefixes such as project/*";
+    let patterns = claim::<Vec<String>>(raw_claims, "documents", invalid)?;
+    let patterns = patterns.map(|list| list.iter().map(|pattern| pattern.parse()).collect()).transpose();
+    match (document, patterns.map_err(|_| TokenValidationError::Claim(invalid))?, workspace, everything) {
         (Some(id), None, None, false) => Ok(TokenScope::Document(
             id.parse().map_err(|_| TokenValidationError::Claim("document must be a valid id"))?,
         )),
@@ -244,51 +248,24 @@ fn scope(raw_claims: &RawClaims) -> Result<TokenScope, TokenValidationError> {
     }
 }
 
-/// Parses the `documents` claim. The length of the list is bounded by the token size limit.
-fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, TokenValidationError> {
-    let Some(list) = raw_claims.get("documents").filter(|list| !list.is_null()) else { return Ok(None) };
-    let pattern = |entry: &Value| entry.as_str()?.parse().ok();
-    let patterns = list.as_array().and_then(|list| list.iter().map(pattern).collect::<Option<_>>());
-    patterns
-        .map(Some)
-        .ok_or(TokenValidationError::Claim("documents must be a list of ids or prefixes such as project/*"))
+/// The value of a claim, or `None` if it is missing or null.
+type OptionalClaim<T> = Result<Option<T>, TokenValidationError>;
+
+fn claim<T: DeserializeOwned>(claims: &RawClaims, name: &str, invalid: &'static str) -> OptionalClaim<T> {
+    claims.get(name).map_or(Ok(None), Option::deserialize).map_err(|_| TokenValidationError::Claim(invalid))
 }
 
-fn string_claim(
-    raw_claims: &RawClaims,
-    name: &str,
-    otherwise: &'static str,
-) -> Result<Option<String>, TokenValidationError> {
-    match raw_claims.get(name) {
-        None | Some(Value::Null) => Ok(None),
-        Some(Value::String(text)) => Ok(Some(text.clone())),
-        Some(_) => Err(TokenValidationError::Claim(otherwise)),
-    }
+/// Reads a time in seconds, which may have a fraction (RFC 7519).
+fn time_claim(claims: &RawClaims, name: &str, invalid: &'static str) -> OptionalClaim<u64> {
+    let Some(time) = claim::<Value>(claims, name, invalid)? else { return Ok(None) };
+    let whole = |time: f64| (time >= 0.0 && time < u64::MAX as f64).then_some(time as u64);
+    time.as_u64().or_else(|| whole(time.as_f64()?)).map(Some).ok_or(TokenValidationError::Claim(invalid))
 }
 
-/// Parses a timestamp. RFC 7519 allows fractional seconds.
-fn time_claim(
-    raw_claims: &RawClaims,
-    name: &str,
-    otherwise: &'static str,
-) -> Result<Option<u64>, TokenValidationError> {
-    match raw_claims.get(name) {
-        None | Some(Value::Null) => Ok(None),
-        Some(value) => {
-            let whole = |time: f64| (time >= 0.0 && time < u64::MAX as f64).then_some(time as u64);
-            let time = value.as_u64().or_else(|| value.as_f64().and_then(whole));
-            time.map(Some).ok_or(TokenValidationError::Claim(otherwise))
-        }
-    }
-}
-
-fn validate_user(text: Option<String>) -> Result<Option<String>, TokenValidationError> {
-    match text {
-        Some(text) if !is_valid_user(&text) => {
-            Err(TokenValidationError::Claim("a name is empty, is too long, or contains control characters"))
-        }
-        text => Ok(text),
-    }
+fn user_claim(claims: &RawClaims, name: &str, invalid: &'static str) -> OptionalClaim<String> {
+    let text = claim::<String>(claims, name, invalid)?;
+    let why = "a name is empty, is too long, or contains control characters";
+    if text.as_deref().is_none_or(is_valid_user) { Ok(text) } else { Err(TokenValidationError::Claim(why)) }
 }
 
 /// Returns true if a string is a valid user name or id.

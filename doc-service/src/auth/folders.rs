@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 
 use rustidocs_document::catalog::{Sharing, is_in_folder};
+use rustidocs_runtime::rng::random_id;
 use serde::{Deserialize, Serialize};
 
-use super::members::new_id;
 use super::revocations::Revocations;
 use super::{AccessRole, Claims};
 
@@ -66,9 +66,9 @@ impl Folders {
 
     /// Sets a folder's sharing settings, and returns its id.
     pub fn share(&mut self, path: &str, sharing: Sharing) -> String {
-        let id = self.id_of(path).cloned().unwrap_or_else(new_id);
+        let id = self.id_of(path).cloned().unwrap_or_else(random_id);
         let unchanged = self.0.remove(&id).filter(|old| !sharing.is_stricter_than(&old.sharing));
-        let version = unchanged.map_or_else(new_id, |old| old.version);
+        let version = unchanged.map_or_else(random_id, |old| old.version);
         self.0.insert(id.clone(), Folder { path: path.to_owned(), sharing, version });
         id
     }

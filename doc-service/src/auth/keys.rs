@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode};
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::{fs, rng};
 use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
 
@@ -104,19 +105,11 @@ impl Keys {
     pub fn from_secret_file(path: &Path) -> Result<Keys, KeyLoadError> {
         let text = fs::read(path).map_err(|error| KeyLoadError::File { path: path.to_owned(), error })?;
         let secret = text.trim_ascii();
-        let key = || {
-            Some(Secret {
-                signs: EncodingKey::from_secret(secret).ok()?,
-                checks: DecodingKey::from_secret(secret).ok()?,
-            })
-        };
-        match key().filter(|_| secret.len() >= TOKEN_SECRET_BYTES_MIN) {
-            Some(secret) => {
-                signature::install();
-                Ok(Keys { secret: Some(secret), public: None, jwks: None })
-            }
-            None => Err(KeyLoadError::Short(path.to_owned())),
-        }
+        let keys = EncodingKey::from_secret(secret).ok().zip(DecodingKey::from_secret(secret).ok());
+        let keys = keys.filter(|_| secret.len() >= TOKEN_SECRET_BYTES_MIN);
+        let (signs, checks) = keys.ok_or_else(|| KeyLoadError::Short(path.to_owned()))?;
+        signature::install();
+        Ok(Keys { secret: Some(Secret { signs, checks }), public: None, jwks: None })
     }
 
     /// Returns true if this service can sign tokens.
@@ -189,10 +182,7 @@ impl Keys {
 
     /// Keeps the JWKS up to date.
     pub(super) async fn refresh(&self) -> Infallible {
-        match &self.jwks {
-            Some(jwks) => jwks.refresh().await,
-            None => std::future::pending().await,
-        }
+        or_pending(self.jwks.as_ref().map(Jwks::refresh)).await
     }
 }
 

@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
+use rustidocs_runtime::rng::random_id;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 
 use super::claims::{AccessRole, Claims};
-use super::members::new_id;
 use super::revocations::Revocations;
 
 /// A link to a document.
@@ -74,16 +74,11 @@ impl ShareLink {
 /// The links of all documents.
 #[derive(Debug)]
 pub struct Links {
-    client: Client,
-    revocations: Arc<Revocations>,
+    pub(super) client: Client,
+    pub(super) revocations: Arc<Revocations>,
 }
 
 impl Links {
-    /// Opens the link store using the given cluster client.
-    pub fn new(client: Client, revocations: Arc<Revocations>) -> Links {
-        Links { client, revocations }
-    }
-
     /// Returns a document's links, oldest first. This includes expired links, which are only removed to make
     /// room for new ones, because the clock may be wrong.
     ///
@@ -131,7 +126,7 @@ impl Links {
             let Some(oldest) = expired.min_by_key(|old| old.expires) else { return Ok(None) };
             self.remove(document, &oldest.id).await?;
         }
-        let link = ShareLink { id: new_id(), ..link };
+        let link = ShareLink { id: random_id(), ..link };
         self.client.call(store_command(&document.links_key(), &link)).await?;
         Ok(Some(link))
     }
@@ -161,7 +156,7 @@ impl Links {
                     found = found.with_creator(by);
                 } else if role < found.role {
                     revoked.push(found.version_id());
-                    found.version = new_id();
+                    found.version = random_id();
                 }
                 Some(vec![store_command(key, link.insert(ShareLink { role, ..found }))])
             });

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::member::{Budget, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
-use rustidocs_runtime::rng;
+use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::Instant;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -228,7 +228,7 @@ impl Team {
             if revoked.contains(id) {
                 account.remove();
             } else if revoked.contains(&account.version_id()) {
-                (account.member.suspended, account.version) = (true, new_id());
+                (account.member.suspended, account.version) = (true, random_id());
                 let can_replace = account.subject.is_none() && account.member.state == MemberState::Active;
                 account.member.email.take_if(|_| can_replace);
             }
@@ -333,12 +333,10 @@ impl Team {
     ///
     /// Fails if the address is taken.
     pub fn check_email(&self, email: &str, own_id: &str) -> Result<(), MemberError> {
-        match self.with_email(email).map(|it| &it.member).filter(|it| it.id != own_id) {
-            Some(other) => {
-                Err(MemberError::Conflict(format!("{} already uses this email address", other.name)))
-            }
-            None => Ok(()),
-        }
+        let other = self.with_email(email).map(|it| &it.member).filter(|it| it.id != own_id);
+        let Some(other) = other else { return Ok(()) };
+
+        Err(MemberError::Conflict(format!("{} already uses this email address", other.name)))
     }
 
     /// Adds a member.
@@ -359,7 +357,7 @@ impl Team {
         }
         email.iter().try_for_each(|email| self.check_email(email, ""))?;
         let member = TeamMember {
-            id: new_id(),
+            id: random_id(),
             name: name.to_owned(),
             email,
             role,
@@ -388,7 +386,7 @@ impl Account {
     /// Changes the member's role and suspension.
     pub fn set_access(&mut self, role: AccessRole, suspended: bool) {
         if role < self.member.role || suspended && !self.member.suspended {
-            self.version = new_id();
+            self.version = random_id();
         }
         (self.member.role, self.member.suspended) = (role, suspended);
     }
@@ -396,7 +394,7 @@ impl Account {
     /// Sets the member's lowercase email address, and revokes the links that were sent to the previous one.
     pub fn set_email(&mut self, email: &str) {
         if self.member.email.replace(email.to_owned()).is_some_and(|old| old != email) {
-            self.version = new_id();
+            self.version = random_id();
             self.passes.retain(|_, pass| !pass.is_mailed);
         }
     }
@@ -414,7 +412,7 @@ impl Account {
         if !pass.is_invitation && self.member.state == MemberState::Invited {
             self.member.state = MemberState::Active;
         }
-        let id = new_id();
+        let id = random_id();
         self.passes.insert(id.clone(), pass.clone());
         (self.member.clone(), id, pass)
     }
@@ -477,11 +475,6 @@ impl MemberCredential {
 fn is_deceptive(letter: char) -> bool {
     matches!(letter, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}')
         || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-}
-
-/// Generates an id. Ids do not need to be secret, because tokens are signed.
-pub(super) fn new_id() -> String {
-    format!("{:016x}", rng::random_u64())
 }
 
 fn read<T: DeserializeOwned>(json: &Value) -> Option<T> {

@@ -2,7 +2,7 @@
 //! store and invitation are saved in `DIR/machine`, so the flags are only needed on first start. The other
 //! files in that directory are derived from these values.
 
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, sleep};
 use shared::limits::{LEFT_FILE, MACHINE_NODES};
 
-use super::{FOLDER, LocalNodeError, port, settings};
+use super::{FOLDER, LocalNodeError, file_error, port, settings};
 use crate::auth::keys::new_secret;
 use crate::config::invitation::{FIRST_PORT, Invitation, is_key, machine_name};
 use crate::config::{MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, SECRET_FILE};
@@ -354,9 +354,4 @@ fn replace(path: &Path, text: &str) -> Result<(), LocalNodeError> {
         return Ok(());
     }
     crate::config::replace_file(path, text).map_err(file_error(path))
-}
-
-fn file_error(path: &Path) -> impl FnOnce(io::Error) -> LocalNodeError {
-    let name = path.display().to_string();
-    |error| LocalNodeError::File(name, error)
 }

@@ -22,7 +22,7 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use rustidocs_runtime::client::{Address, ClientConfig};
+use rustidocs_runtime::client::ClientConfig;
 use rustidocs_runtime::task;
 use shared::limits::MACHINE_NODES;
 
@@ -68,8 +68,11 @@ pub enum LocalNodeError {
 #[derive(Debug)]
 pub struct LocalNode {
     data: PathBuf,
-    access: ClientConfig,
-    machine: Option<LocalMachine>,
+    /// The password is unique to this data directory or its cluster, so the client cannot accidentally write
+    /// to an unrelated node on the same port.
+    pub(crate) access: ClientConfig,
+    /// Set if this machine is part of a multi-machine cluster.
+    pub(crate) machine: Option<LocalMachine>,
     supervisor: Supervisor,
 }
 
@@ -86,7 +89,7 @@ impl LocalNode {
         flags: &MachineSettings,
         store: Option<&Store>,
     ) -> Result<LocalNode, LocalNodeError> {
-        let failed = |error| LocalNodeError::File(data.display().to_string(), error);
+        let failed = file_error(data);
         // A node resolves configured paths relative to its own directory.
         let data = &std::path::absolute(data).map_err(failed)?;
         let folder = data.join(FOLDER);
@@ -125,26 +128,8 @@ impl LocalNode {
         let machine = LocalMachine::load(data)?;
         let count = if machine.is_some() { MACHINE_NODES } else { 1 };
         let Some(port) = port::running_node_port(&data.join(FOLDER), count).await else { return Ok(None) };
-        let settings = NodeSettings::load_or_create(data)
-            .map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
+        let settings = NodeSettings::load_or_create(data).map_err(file_error(data))?;
         Ok(Some(machine.map_or_else(|| settings.client(port), |machine| machine.client())))
-    }
-
-    /// Returns the client configuration for this node. The password is unique to this data directory or its
-    /// cluster, so the client cannot accidentally write to an unrelated node on the same port.
-    pub fn client(&self) -> ClientConfig {
-        self.access.clone()
-    }
-
-    /// Returns this machine's configuration if it is part of a multi-machine cluster.
-    pub fn machine(&self) -> Option<&LocalMachine> {
-        self.machine.as_ref()
-    }
-
-    /// Returns true if the address belongs to the standalone node. This does not apply to multi-machine
-    /// clusters, where a replica takes over if a node's disk fails.
-    pub fn has_address(&self, address: &Address) -> bool {
-        self.access.seeds.contains(address)
     }
 
     /// Restarts the node if its disk is writable. After a write failure, a node only serves reads until
@@ -165,4 +150,8 @@ impl LocalNode {
     pub fn check_start(&self) -> Result<(), LocalNodeError> {
         self.supervisor.first_exit().map_or(Ok(()), |how| Err(LocalNodeError::Ended(how)))
     }
+}
+
+fn file_error(path: &Path) -> impl Fn(io::Error) -> LocalNodeError + Copy {
+    move |error| LocalNodeError::File(path.display().to_string(), error)
 }

@@ -8,7 +8,7 @@ use rustidocs_runtime::fs;
 use rustidocs_runtime::net::TcpListener;
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 
-use super::LocalNodeError;
+use super::{LocalNodeError, file_error};
 use crate::config::invitation::FIRST_PORT;
 
 /// Ports to try on first start.
@@ -67,8 +67,7 @@ pub(super) fn has_data(folder: &Path) -> Result<bool, LocalNodeError> {
 }
 
 fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
-    let entries =
-        fs::read_dir(folder).map_err(|it| LocalNodeError::File(folder.display().to_string(), it))?;
+    let entries = fs::read_dir(folder).map_err(file_error(folder))?;
     Ok(entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }
 

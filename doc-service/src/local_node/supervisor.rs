@@ -124,9 +124,7 @@ fn wait_for_exit(child: &mut Child, orders: &Receiver<Restart>) -> ExitReason {
 }
 
 fn terminate(child: &mut Child) {
-    if let Some(pid) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-        let _ = kill_process(pid, Signal::TERM);
-    }
+    let _ = kill_process(Pid::from_child(child), Signal::TERM);
     let deadline = Instant::now() + STOP_DEADLINE;
     while matches!(child.try_wait(), Ok(None)) {
         if Instant::now() >= deadline {

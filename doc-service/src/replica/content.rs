@@ -41,7 +41,7 @@ impl ReplicaContent {
     ) -> Result<ReplicaContent, UpdateValidationError> {
         if options.kind == DocumentKind::Text {
             let text = TextDocument::from_document(Document::load(options, READ_ONLY_CLIENT, state)?);
-            return Ok(ReplicaContent::Text(text.map_err(|_| UpdateValidationError::Engine)?.into()));
+            return Ok(ReplicaContent::Text(text?.into()));
         }
         // Two replicas must never share a client id.
         let document = SheetDocument::load(rng::random_u64() & NUMBER_MAX, state)?;

@@ -126,14 +126,8 @@ impl Collaborators {
             (own.clock, own.said_ms) = ((own.clock + 1).min(NUMBER_MAX), Some(now_ms));
             said.push((*client, own.clock, own.state.to_json()));
         }
-        let reports: Vec<AwarenessEntry<'_>> = said
-            .iter()
-            .map(|(client, clock, state)| AwarenessEntry {
-                client: *client,
-                clock: *clock,
-                state: &state[..],
-            })
-            .collect();
+        let reports: Vec<_> =
+            said.iter().map(|&(client, clock, ref state)| AwarenessEntry { client, clock, state }).collect();
         (!reports.is_empty()).then(|| awareness::encode(&reports))
     }
 

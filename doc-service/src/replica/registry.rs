@@ -108,10 +108,8 @@ impl Registry {
         id: &DocumentId,
         after: Option<String>,
     ) -> Result<EventFollower, Problem> {
-        let (follower, replica) = (EventFollower(Outbox::new()), self.open(id).await?);
-        replica
-            .request(|reply| ReplicaActorMessage::Job(Job::Follow(follower.0.clone(), after), reply))
-            .await?;
+        let (follower, replica) = (EventFollower(Outbox::default()), self.open(id).await?);
+        replica.run(Job::Follow(follower.0.clone(), after)).await?;
         Ok(follower)
     }
 

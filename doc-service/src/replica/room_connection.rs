@@ -16,7 +16,6 @@ use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
-use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::save::load::Size;
 use crate::room::size::NO_MEMORY;
@@ -283,14 +282,7 @@ async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoi
 
 async fn edit(member: &Membership, update: Bytes, is_answer: bool) -> Result<bool, CloseReason> {
     if update.len() > PIECE_BYTES {
-        let cut = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
-        let requests = cut.map_err(|panicked| CloseReason::Refused(panicked.to_string()))??;
-        for request in requests {
-            if !member.request_and_wait(request).await {
-                return Ok(false);
-            }
-        }
-        return Ok(true);
+        return member.send_in_chunks(update, is_answer).await;
     }
     let facts = validate(&update).map_err(|bad| CloseReason::Refused(bad.to_string()))?;
     let edit = ValidatedEdit { saves: facts.state_vector(), update, weight_behind: 0 };

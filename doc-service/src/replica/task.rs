@@ -2,7 +2,6 @@
 //! subscribers.
 
 use std::collections::VecDeque;
-use std::future::pending;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use rustidocs_document::DocumentOptions;
 use rustidocs_document::text::Delta;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::Author;
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
@@ -201,12 +201,7 @@ impl Actor {
                 }
             }
         };
-        let feed = async {
-            match &mut self.feed {
-                Some(feed) => feed.advance().await,
-                None => pending().await,
-            }
-        };
+        let feed = or_pending(self.feed.as_mut().map(Feed::advance));
         // Give the room low priority, so a flood of edits cannot starve other work. The inbox branch drains
         // it too.
         tokio::select! {
@@ -331,10 +326,7 @@ impl Actor {
                 Job::Include(update, author) => {
                     let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
                         .map_err(|_| CloseReason::reloading())?;
-                    self.apply(
-                        &pieces.map(|piece| Bytes::copy_from_slice(&piece)).collect::<Vec<_>>(),
-                        Some(author),
-                    )?;
+                    self.apply(&Vec::from_iter(pieces.map(|it| Bytes::copy_from_slice(&it))), Some(author))?;
                 }
             }
             let _ = reply.send(result);
@@ -428,7 +420,7 @@ impl Actor {
         self.is_current = false;
         if let Some(session) = self.content.sheet() {
             session.people.on_room_disconnect();
-            session.set_online(false);
+            session.online = false;
         }
         let (service, id, known) =
             (self.service.clone(), self.id.clone(), self.content.document().state_vector());
@@ -443,7 +435,7 @@ impl Actor {
         let (is_joined, now_ms) = (self.is_joined(), self.now_ms());
         let Some(session) = self.content.sheet() else { return };
         session.tick(self.ticked_at);
-        session.set_online(is_joined);
+        session.online = is_joined;
         if is_joined && let Some(update) = session.people.announcement(now_ms) {
             self.outgoing.push_back(Outgoing::Request(RoomRequest::Presence(update.into())));
         }

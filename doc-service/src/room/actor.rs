@@ -55,24 +55,24 @@ pub(super) struct Actor {
     pub(super) id: DocumentId,
     pub(super) options: DocumentOptions,
     pub(super) document_client: DocumentClient,
-    subscription: Subscription,
+    pub(super) subscription: Subscription,
     pub(super) room: Room,
     /// The log position up to which all entries are known to be applied to the document.
     pub(super) position: LogId,
-    publications: Publications,
+    pub(super) publications: Publications,
     pub(super) questions: QueryQueue,
     pub(super) saving: SaveCoordinator,
-    channel_lost_at: Option<Instant>,
+    pub(super) channel_lost_at: Option<Instant>,
     /// Earliest time of the next relay.
-    relay_after: Instant,
-    used_at: Instant,
+    pub(super) relay_after: Instant,
+    pub(super) used_at: Instant,
     /// The permit of the last client to leave, held until another client joins.
-    last_permit: Option<QuotaPermit>,
+    pub(super) last_permit: Option<QuotaPermit>,
     /// Earliest time to reload after an overflow. The missing updates may still be in flight.
-    reload_after: Instant,
+    pub(super) reload_after: Instant,
     /// Senders waiting to send the next chunk of a large edit, each with the time it started waiting.
-    paced: Vec<(Instant, oneshot::Sender<()>)>,
-    stopping: Vec<oneshot::Sender<()>>,
+    pub(super) paced: Vec<(Instant, oneshot::Sender<()>)>,
+    pub(super) stopping: Vec<oneshot::Sender<()>>,
 }
 
 /// Reasons why a room closes.
@@ -112,37 +112,6 @@ enum Wake {
 }
 
 impl Actor {
-    pub(super) fn new(
-        context: Arc<Context>,
-        options: DocumentOptions,
-        document_client: DocumentClient,
-        subscription: Subscription,
-        room: Room,
-        saving: SaveCoordinator,
-        position: LogId,
-    ) -> Actor {
-        let now = Instant::now();
-        Actor {
-            id: document_client.id().clone(),
-            options,
-            publications: Publications::new(document_client.clone(), context.metrics.clone()),
-            document_client,
-            subscription,
-            room,
-            position,
-            questions: QueryQueue::new(now),
-            saving,
-            channel_lost_at: None,
-            relay_after: now,
-            used_at: now,
-            last_permit: None,
-            reload_after: now,
-            paced: Vec::new(),
-            stopping: Vec::new(),
-            context,
-        }
-    }
-
     /// Serves the document until it must close.
     pub(super) async fn serve(&mut self, inbox: &mut mpsc::Receiver<RoomMessage>) -> RoomExit {
         let mut timer = pin!(sleep(Duration::ZERO));
@@ -177,7 +146,7 @@ impl Actor {
             };
             if let Err(end) = self.handle(wake).await {
                 if let RoomExit::Closed(reason) = &end {
-                    self.room.participants().close_all(reason);
+                    self.room.participants.close_all(reason);
                 }
                 for done in self.stopping.drain(..) {
                     let _ = done.send(());
@@ -218,7 +187,7 @@ impl Actor {
         if self.paced.is_empty() {
             return;
         }
-        let unread = self.room.participants().max_outbox_bytes() + self.publications.bytes();
+        let unread = self.room.participants.max_outbox_bytes() + self.publications.bytes();
         let may_go_on = |(since, _): &mut (Instant, _)| {
             unread <= OUTBOX_BYTES_MAX / 2 || now.saturating_duration_since(*since) >= PACE_MAX
         };
@@ -255,7 +224,7 @@ impl Actor {
             self.used_at = now;
             // A full batch means more edits are already queued.
             if payloads.len() < ROOM_BATCH_MESSAGES {
-                self.relay_after = now + relay_pause(self.room.participants().len());
+                self.relay_after = now + relay_pause(self.room.participants.len());
             }
             let is_edit = |payload: &Bytes| {
                 matches!(Message::decode(payload), Ok(Message::Update(_) | Message::SyncStep2(_)))
@@ -292,7 +261,7 @@ impl Actor {
             }
             RoomMessage::Leave(participant, permit) => {
                 self.leave(participant, now, out);
-                self.last_permit = permit.filter(|_| self.room.participants().is_empty());
+                self.last_permit = permit.filter(|_| self.room.participants.is_empty());
             }
             RoomMessage::Request(participant, request) => self.room.request(participant, request, now, out),
             RoomMessage::Ask(from, question, reply) => {
@@ -302,7 +271,7 @@ impl Actor {
             RoomMessage::Revision(reply) => _ = reply.send(self.room.document.revision().ok()),
             RoomMessage::Hold(reply) => {
                 self.used_at = now;
-                let _ = reply.send(self.room.participants().len());
+                let _ = reply.send(self.room.participants.len());
             }
             RoomMessage::Reached(reply) => self.paced.push((now, reply)),
             RoomMessage::CatchUp(reply) => {
@@ -314,7 +283,7 @@ impl Actor {
             RoomMessage::Reload => return Err(RoomExit::Closed(CloseReason::reloading())),
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);
-                self.room.participants().close_all(&CloseReason::GoingAway);
+                self.room.participants.close_all(&CloseReason::GoingAway);
             }
         }
         Ok(())
@@ -334,7 +303,7 @@ impl Actor {
         let within = if is_waiting { Some(TICK) } else { self.room.max_tick_delay() };
         let idle_at = self
             .room
-            .participants()
+            .participants
             .is_empty()
             .then(|| (self.used_at + self.context.idle_after).max(now + TICK));
         [within.map(|within| now + within), idle_at, self.saving.ticker.next_save_at()]
@@ -344,7 +313,7 @@ impl Actor {
     }
 
     async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
-        out.broken |= now >= self.reload_after && self.room.has_overflowed();
+        out.broken |= now >= self.reload_after && self.room.overflowed;
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
             return Err(RoomExit::Closed(CloseReason::ClusterAway(
@@ -352,7 +321,7 @@ impl Actor {
             )));
         }
         self.room.tick(now, out);
-        let is_unused = self.room.participants().is_empty()
+        let is_unused = self.room.participants.is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
         let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_idle();
         let is_saved = !self.saving.ticker.is_busy() && self.room.size.log().bytes == 0;
@@ -380,8 +349,8 @@ impl Actor {
                 self.saving.ticker.expedite(now);
             }
             self.publications.send_new().await?;
-            if self.room.in_flight().has_unsaved() {
-                self.publications.start_save_check(self.room.in_flight().last_publication());
+            if self.room.in_flight.has_unsaved() {
+                self.publications.start_save_check(self.room.in_flight.last_publication());
             }
             if out.broken {
                 out = Box::pin(self.reload()).await?;

@@ -12,7 +12,7 @@ pub struct Authorship {
     author: Author,
     /// True if the name comes from the token, so the client cannot override it.
     is_named: bool,
-    encoded: Bytes,
+    pub(super) encoded: Bytes,
 }
 
 #[derive(Deserialize)]
@@ -34,11 +34,6 @@ impl Authorship {
     /// Returns true if the author uses a share link.
     pub fn is_guest(&self) -> bool {
         self.author.link.is_some()
-    }
-
-    /// Returns the author encoded as JSON. The result is empty if there is no author.
-    pub fn encoded(&self) -> Bytes {
-        self.encoded.clone()
     }
 
     /// Takes the author name from the client's own awareness update, unless the token specifies a name.
@@ -70,7 +65,7 @@ mod tests {
                 clock: 1,
                 state,
             }]));
-            assert_eq!(authorship.encoded(), format!(r#"{{"name":"{wanted}"}}"#));
+            assert_eq!(authorship.encoded.clone(), format!(r#"{{"name":"{wanted}"}}"#));
         }
     }
 }

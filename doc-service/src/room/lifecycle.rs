@@ -34,21 +34,12 @@ pub async fn run(
     forget();
     inbox.close();
     while let Some(message) = inbox.recv().await {
-        reject(message, &end);
+        match (message, &end) {
+            (RoomMessage::Join { reply, .. }, RoomExit::Closed(why)) => _ = reply.send(Err(why.clone())),
+            (RoomMessage::Stop(done), _) => _ = done.send(()),
+            // Dropping the reply channel makes the sender retry with a new room.
+            _ => {}
+        }
     }
     context.metrics.rooms.dec();
-}
-
-/// Replies to a message that arrived after the room closed.
-fn reject(message: RoomMessage, end: &RoomExit) {
-    match (message, end) {
-        (RoomMessage::Join { reply, .. }, RoomExit::Closed(reason)) => {
-            let _ = reply.send(Err(reason.clone()));
-        }
-        (RoomMessage::Stop(done), _) => {
-            let _ = done.send(());
-        }
-        // Dropping the reply channel makes the sender retry with a new room.
-        _ => {}
-    }
 }

@@ -13,6 +13,8 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
 use super::actor::{Actor, RoomExit};
+use super::publications::Publications;
+use super::queries::QueryQueue;
 use super::save_coordinator::SaveCoordinator;
 use super::size::DocumentSize;
 use super::state::Effects;
@@ -58,7 +60,26 @@ impl Actor {
             }
         };
         tracing::info!(document = %id, weight, %position, "opened a document");
-        Ok(Actor::new(context, options, document_client, subscription, room, saving, position))
+        let now = Instant::now();
+        Ok(Actor {
+            id,
+            options,
+            publications: Publications::new(document_client.clone(), context.metrics.clone()),
+            document_client,
+            subscription,
+            room,
+            position,
+            questions: QueryQueue::new(now),
+            saving,
+            channel_lost_at: None,
+            relay_after: now,
+            used_at: now,
+            last_permit: None,
+            reload_after: now,
+            paced: Vec::new(),
+            stopping: Vec::new(),
+            context,
+        })
     }
 
     /// Decodes the document from its stored bytes if it has not been loaded yet.

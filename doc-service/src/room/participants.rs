@@ -26,7 +26,7 @@ const DIRECT_CLIENTS_MAX: usize = 256;
 pub struct ParticipantId(pub u64);
 
 /// The room's state for one client.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Participant {
     outbox: Outbox,
     /// The author of the client's edits.
@@ -97,12 +97,6 @@ pub struct Broadcast {
     pub sender: Option<ParticipantId>,
 }
 
-impl From<Bytes> for Broadcast {
-    fn from(message: Bytes) -> Broadcast {
-        Broadcast { message, sender: None }
-    }
-}
-
 /// A room's clients in join order, which is also the broadcast order.
 #[derive(Debug, Default)]
 pub struct Participants {
@@ -115,19 +109,7 @@ impl Participants {
     pub fn join(&mut self, outbox: Outbox, wants_saved: bool) -> ParticipantId {
         self.joined += 1;
         let id = ParticipantId(self.joined);
-        let participant = Participant {
-            outbox,
-            authorship: Authorship::default(),
-            wants_saved,
-            saved: StateVector::default(),
-            sent_edits: 0,
-            saved_edits: 0,
-            gap: None,
-            weight_behind: 0,
-            is_told: false,
-            alive_check: None,
-        };
-        self.members.insert(id, participant);
+        self.members.insert(id, Participant { outbox, wants_saved, ..Participant::default() });
         id
     }
 
@@ -216,7 +198,8 @@ impl Participants {
 
     /// Sends messages to all clients.
     pub fn send_all(&self, messages: &[Bytes]) {
-        self.broadcast(&Vec::from_iter(messages.iter().cloned().map(Broadcast::from)), None);
+        let edits = messages.iter().map(|message| Broadcast { message: message.clone(), sender: None });
+        self.broadcast(&Vec::from_iter(edits), None);
     }
 
     /// Sends edits and an awareness message in one write per client. A client whose outbox is full is
@@ -240,11 +223,7 @@ impl Participants {
                 |it: &Broadcast| it.sender != Some(*id) || takes_authors || outbox.extras() == Extras::Echo;
             messages.clear();
             for (edit, plain) in edits.iter().zip(&plain_bytes).filter(|(edit, _)| is_wanted(edit)) {
-                messages.push(if takes_authors {
-                    edit.message.clone()
-                } else {
-                    edit.message.slice(..*plain)
-                });
+                messages.push(edit.message.slice(..if takes_authors { edit.message.len() } else { *plain }));
             }
             let edit_count = messages.len();
             messages.extend(awareness.filter(|it| is_wanted(it)).map(|it| it.message.clone()));

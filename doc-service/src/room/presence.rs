@@ -44,7 +44,7 @@ const GONE: &str = "null";
 /// This service's view of all clients' awareness states.
 #[derive(Debug, Default)]
 pub struct RoomPresence {
-    awareness: Awareness,
+    pub(super) awareness: Awareness,
     /// The connection that owns each Yjs client id.
     owners: BTreeMap<ClientId, Owner>,
     /// For each connection, the first client id that it announced in a single-client update. For a
@@ -179,24 +179,9 @@ impl RoomPresence {
         Some(update.into())
     }
 
-    /// Removes clients that have timed out.
-    pub fn remove_outdated(&mut self, now_ms: u64) {
-        self.awareness.expire(None, now_ms);
-    }
-
     /// Returns true if no client has an awareness state.
     pub fn is_empty(&self) -> bool {
         self.awareness.states().next().is_none()
-    }
-
-    /// Encodes all clients' states as an update.
-    pub fn encode_all(&self) -> Vec<u8> {
-        self.awareness.encode_all()
-    }
-
-    /// Encodes these clients' states as an update.
-    pub fn encode_clients(&self, clients: &[ClientId]) -> Vec<u8> {
-        self.awareness.encode(clients)
     }
 
     /// Returns the connection that sent the current states of all these clients, if there is one.

@@ -84,7 +84,7 @@ fn disconnect_clears_presence() {
     assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 2, "null")));
     presence.apply_remote(&last, 1).unwrap();
     assert_eq!(
-        presence.encode_clients(&[5]),
+        presence.awareness.encode(&[5]),
         awareness_update(5, 2, "null"),
         "a stale in-flight state should be ignored"
     );
@@ -125,7 +125,7 @@ fn liveness_of_remote_clients_is_checked_via_pubsub() {
         None,
         "a state for another client should not be published"
     );
-    presence.remove_outdated(awareness::OUTDATED_MS);
+    presence.awareness.expire(None, awareness::OUTDATED_MS);
     let moved_here = awareness_update(7, 5, "{}");
     assert_eq!(presence.announce(ANA, &moved_here).publish, Some(moved_here.clone()));
 }
@@ -159,5 +159,5 @@ fn awareness_states_incompatible_with_y_protocols_are_not_relayed() {
     let mut presence = RoomPresence::default();
     let reports = [(5, "{"), (6, "{}")].map(|(client, state)| AwarenessEntry { client, clock: 1, state });
     assert_eq!(presence.apply_remote(&awareness::encode(&reports), 0).unwrap(), [6]);
-    assert_eq!(presence.encode_all(), awareness_update(6, 1, "{}"));
+    assert_eq!(presence.awareness.encode_all(), awareness_update(6, 1, "{}"));
 }

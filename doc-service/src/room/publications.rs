@@ -3,14 +3,15 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::Poll;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use prometheus_client::metrics::gauge::Gauge;
 use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::client::document::{DocumentClient, LogId};
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{
     ROOM_PRESENCE_PUBLISHING_BYTES_MAX, ROOM_PRESENCE_PUBLISHING_MAX, ROOM_PUBLISHING_BYTES_MAX,
@@ -32,13 +33,13 @@ pub(super) struct Publications {
     document_client: Arc<DocumentClient>,
     metrics: Arc<Metrics>,
     edits: FuturesUnordered<BoxFuture<'static, Result<LogId, ClientError>>>,
-    edit_bytes: Arc<AtomicUsize>,
+    edit_bytes: Gauge,
     presence: FuturesUnordered<BoxFuture<'static, ()>>,
     /// Stateless messages are published one at a time, because concurrent calls can be reordered and these
     /// messages have no clock to restore their order.
     stateless: VecDeque<BoxFuture<'static, ()>>,
     /// Total size of the pending awareness and stateless messages, in bytes.
-    presence_bytes: Arc<AtomicUsize>,
+    presence_bytes: Gauge,
     barrier: Option<BoxFuture<'static, PublicationNumber>>,
 }
 
@@ -68,9 +69,9 @@ impl Publications {
 
     /// Queues an edit to be sent by [`Publications::send_new`].
     pub(super) fn publish(&mut self, Publication { update, author }: Publication) {
-        let (document_client, counted) =
-            (self.document_client.clone(), PendingEditGuard::count(&self.metrics));
-        let held = PendingBytesGuard::new(&self.edit_bytes, update.len());
+        let document_client = self.document_client.clone();
+        let counted = GaugeGuard::new(&self.metrics.edits_waiting, 1);
+        let held = GaugeGuard::new(&self.edit_bytes, update.len());
         let publish = async move {
             let _both = (counted, held);
             document_client.publish_as(update, author).await
@@ -102,13 +103,13 @@ impl Publications {
         publish: impl Future<Output = Result<(), ClientError>> + Send + 'static,
     ) -> Option<BoxFuture<'static, ()>> {
         if self.presence.len() + self.stateless.len() >= ROOM_PRESENCE_PUBLISHING_MAX
-            || self.presence_bytes.load(Ordering::Relaxed) >= ROOM_PRESENCE_PUBLISHING_BYTES_MAX
+            || self.presence_bytes.get() as usize >= ROOM_PRESENCE_PUBLISHING_BYTES_MAX
         {
             // Clients resend their caret position every few seconds.
             tracing::debug!("dropped an awareness or stateless message: the publish queue is full");
             return None;
         }
-        let held = PendingBytesGuard::new(&self.presence_bytes, bytes);
+        let held = GaugeGuard::new(&self.presence_bytes, bytes);
         let publish = async move {
             match timeout(PRESENCE_MAX, publish).await {
                 Ok(Ok(())) => {}
@@ -127,9 +128,7 @@ impl Publications {
     pub(super) async fn send_new(&mut self) -> Result<(), ClientError> {
         std::future::poll_fn(|context| {
             while let Poll::Ready(Some(result)) = self.edits.poll_next_unpin(context) {
-                if let Err(error) = result {
-                    return Poll::Ready(Err(error));
-                }
+                result?;
             }
             while let Poll::Ready(Some(())) = self.presence.poll_next_unpin(context) {}
             Poll::Ready(Ok(()))
@@ -157,8 +156,8 @@ impl Publications {
                 biased;
                 Some(result) = self.edits.next(), if !self.edits.is_empty() => return PublishOutcome::Edit(result),
                 Some(()) = self.presence.next(), if !self.presence.is_empty() => {}
-                () = await_optional(self.stateless.front_mut()) => drop(self.stateless.pop_front()),
-                publication = await_optional(self.barrier.as_mut()) => {
+                () = or_pending(self.stateless.front_mut()) => drop(self.stateless.pop_front()),
+                publication = or_pending(self.barrier.as_mut()) => {
                     self.barrier = None;
                     return PublishOutcome::Saved(publication);
                 }
@@ -173,7 +172,7 @@ impl Publications {
 
     /// Returns the total size of in-flight edits, in bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.edit_bytes.load(Ordering::Relaxed)
+        self.edit_bytes.get() as usize
     }
 
     /// Returns true if more edits can be queued. This limits the backlog of edits waiting to be sent to the
@@ -183,46 +182,19 @@ impl Publications {
     }
 }
 
-/// Counts an edit as pending until it is published or abandoned.
-struct PendingEditGuard(Arc<Metrics>);
+/// Adds an amount to a gauge until it is dropped, so that canceled publications are subtracted too.
+struct GaugeGuard(Gauge, i64);
 
-impl PendingEditGuard {
-    fn count(metrics: &Arc<Metrics>) -> PendingEditGuard {
-        metrics.edits_waiting.inc();
-        PendingEditGuard(metrics.clone())
+impl GaugeGuard {
+    fn new(gauge: &Gauge, amount: usize) -> GaugeGuard {
+        gauge.inc_by(amount as i64);
+        GaugeGuard(gauge.clone(), amount as i64)
     }
 }
 
-impl Drop for PendingEditGuard {
+impl Drop for GaugeGuard {
     fn drop(&mut self) {
-        self.0.edits_waiting.dec();
-    }
-}
-
-/// Counts a pending message's bytes until it is published or abandoned.
-struct PendingBytesGuard {
-    all: Arc<AtomicUsize>,
-    bytes: usize,
-}
-
-impl PendingBytesGuard {
-    fn new(all: &Arc<AtomicUsize>, bytes: usize) -> PendingBytesGuard {
-        all.fetch_add(bytes, Ordering::Relaxed);
-        PendingBytesGuard { all: all.clone(), bytes }
-    }
-}
-
-impl Drop for PendingBytesGuard {
-    fn drop(&mut self) {
-        self.all.fetch_sub(self.bytes, Ordering::Relaxed);
-    }
-}
-
-/// Awaits an optional future.
-async fn await_optional<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
-    match future {
-        Some(future) => future.await,
-        None => std::future::pending().await,
+        self.0.dec_by(self.1);
     }
 }
 

@@ -122,7 +122,7 @@ impl Actor {
         self.saving.has_saved_last = false;
         self.room.unlogged.begin_save();
         let doubts_log = std::mem::take(&mut self.saving.doubts_log);
-        let has_clients = !is_last && !self.room.participants().is_empty();
+        let has_clients = !is_last && !self.room.participants.is_empty();
         let (room, asks) = mpsc::channel(1);
         let mut job = SaveJob {
             context: self.context.clone(),
@@ -183,7 +183,7 @@ impl Actor {
             }
             SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged.has_missing()),
             // The content would be missing entries that the save marks as covered.
-            SaveRequest::Revision(_) | SaveRequest::Capture { .. } if self.room.has_overflowed() => {}
+            SaveRequest::Revision(_) | SaveRequest::Capture { .. } if self.room.overflowed => {}
             SaveRequest::Revision(reply) => _ = reply.send(self.room.document.revision().ok()),
             SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
                 Some(capture) => _ = reply.send(capture),

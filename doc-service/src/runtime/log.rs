@@ -9,24 +9,18 @@ use shared::limits::{STRANGER_LOG_LINE_BYTES_MAX, STRANGER_LOG_LINES_MAX};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
+use super::bad_settings::SettingsError;
+
 /// Rate limit window for [`STRANGER_LOG_LINES_MAX`].
 const PERIOD: Duration = Duration::from_secs(60);
-
-/// An invalid log filter.
-#[derive(Debug, thiserror::Error)]
-#[error("--log {rules}: {why}")]
-pub struct LogConfigError {
-    rules: String,
-    why: String,
-}
 
 /// Starts logging with a filter such as `info` or `info,doc_service::room::save=debug`.
 ///
 /// # Errors
 ///
-/// Returns [`LogConfigError`] if the filter is malformed, or logging has already started.
-pub fn start(rules: &str) -> Result<(), LogConfigError> {
-    let bad = |why: String| LogConfigError { rules: rules.to_owned(), why };
+/// Returns [`SettingsError`] if the filter is malformed, or logging has already started.
+pub fn start(rules: &str) -> Result<(), SettingsError> {
+    let bad = |why: String| SettingsError { name: "--log", value: rules.to_owned(), why };
     // The filter would treat any other word as a module name, and log nothing.
     if let Some(word) =
         rules.split(',').find(|rule| !rule.contains('=') && rule.parse::<LevelFilter>().is_err())

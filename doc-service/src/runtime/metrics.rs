@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
@@ -22,48 +22,47 @@ pub const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; chars
 const BOUNDS: [f64; 13] =
     [0.00025, 0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.125, 0.25, 1.0, 4.0];
 
-/// Service-wide counters and gauges.
-#[derive(Debug, Default)]
-pub struct Metrics {
-    /// Currently open documents.
-    pub rooms: Gauge,
-    /// Currently connected WebSocket clients.
-    pub clients: Gauge,
-    /// Number of edits currently being written to the log. This rises when the cluster is slow or
-    /// unreachable.
-    pub edits_waiting: Gauge,
-    /// Documents closed because the cluster timed out.
-    pub away_total: Counter,
-    /// Total WebSocket connections.
-    pub connections_total: Counter,
-    /// Edits received from clients, by WebSocket or HTTP.
-    pub edits_received_total: Counter,
-    /// Remote edits received on a channel and applied.
-    pub edits_heard_total: Counter,
-    /// Message bytes received from WebSocket clients.
-    pub received_bytes_total: Counter,
-    /// Message bytes sent to WebSocket clients.
-    pub sent_bytes_total: Counter,
-    /// Clients rejected or disconnected because of the data they sent.
-    pub refused_total: Counter,
-    /// Clients disconnected because they read too slowly.
-    pub too_slow_total: Counter,
-    /// Channel messages and log entries skipped as malformed or malicious.
-    pub bad_messages_total: Counter,
-    /// Documents rebuilt from their snapshot and log after corruption.
-    pub rebuilt_total: Counter,
-    /// Snapshots written.
-    pub snapshots_total: Counter,
-    /// Number of full document states written. Each write compacts the document's log.
-    pub states_total: Counter,
-    /// Snapshots that could not be written.
-    pub snapshot_failures_total: Counter,
-    /// Time that rooms spent encoding snapshots. Edits are blocked during this time.
-    pub snapshot_stall: DurationHistogram,
-    /// Time from publishing an edit to its echo on the channel.
-    pub seen: DurationHistogram,
-    /// Time from publishing an edit to its save confirmation.
-    pub saved: DurationHistogram,
+/// Declares [`Metrics`]. A field's name and help text are also used in the `/metrics` output.
+macro_rules! metrics {
+    ($($(#[$details:meta])* $field:ident: $kind:ty = $help:literal,)*) => {
+        /// Service-wide counters and gauges.
+        #[derive(Debug, Default)]
+        pub struct Metrics {
+            $(#[doc = concat!($help, ".")] $(#[$details])* pub $field: $kind,)*
+            /// Time that rooms spent encoding snapshots. Edits are blocked during this time.
+            pub snapshot_stall: DurationHistogram,
+            /// Time from publishing an edit to its echo on the channel.
+            pub seen: DurationHistogram,
+            /// Time from publishing an edit to its save confirmation.
+            pub saved: DurationHistogram,
+        }
+
+        fn register_counts(metrics: &Metrics, to: &mut Registry) {
+            $(to.register(stringify!($field).trim_end_matches("_total"), $help, metrics.$field.clone());)*
+        }
+    };
+}
+
+metrics! {
+    rooms: Gauge = "Currently open documents",
+    clients: Gauge = "Currently connected WebSocket clients",
+    /// This rises when the cluster is slow or unreachable.
+    edits_waiting: Gauge = "Edits waiting to be written to the log",
+    away_total: Counter = "Documents closed because the cluster was unavailable",
+    connections_total: Counter = "Total WebSocket connections accepted",
+    /// Includes edits sent by HTTP.
+    edits_received_total: Counter = "Edits received from clients",
+    edits_heard_total: Counter = "Remote edits applied",
+    received_bytes_total: Counter = "Bytes received from WebSocket clients",
+    sent_bytes_total: Counter = "Bytes sent to WebSocket clients",
+    refused_total: Counter = "Clients disconnected for sending invalid messages",
+    too_slow_total: Counter = "Clients disconnected for reading too slowly",
+    /// They were malformed or malicious.
+    bad_messages_total: Counter = "Channel messages and log entries skipped",
+    rebuilt_total: Counter = "Documents rebuilt after corruption",
+    snapshots_total: Counter = "Snapshots written",
+    states_total: Counter = "Document states written to compact the log",
+    snapshot_failures_total: Counter = "Failed snapshot writes",
 }
 
 /// Values sampled at scrape time. Any value that is unavailable is omitted.
@@ -179,33 +178,9 @@ impl Metrics {
     /// Renders the `/metrics` output.
     pub fn text(&self, readings: SampledMetrics) -> String {
         let mut registry = Registry::with_prefix("rustidocs");
-        for (name, help, gauge) in [
-            ("rooms", "Currently open documents", &self.rooms),
-            ("clients", "Currently connected WebSocket clients", &self.clients),
-            ("edits_waiting", "Edits waiting to be written to the log", &self.edits_waiting),
-        ] {
-            registry.register(name, help, gauge.clone());
-        }
-        let calculations = Counter::default();
-        calculations.inc_by(rustidocs_calc::full_calculation_count());
-        for (name, help, counter) in [
-            ("away", "Documents closed because the cluster was unavailable", &self.away_total),
-            ("connections", "Total WebSocket connections accepted", &self.connections_total),
-            ("edits_received", "Edits received from clients", &self.edits_received_total),
-            ("edits_heard", "Remote edits applied", &self.edits_heard_total),
-            ("received_bytes", "Bytes received from WebSocket clients", &self.received_bytes_total),
-            ("sent_bytes", "Bytes sent to WebSocket clients", &self.sent_bytes_total),
-            ("refused", "Clients disconnected for sending invalid messages", &self.refused_total),
-            ("too_slow", "Clients disconnected for reading too slowly", &self.too_slow_total),
-            ("bad_messages", "Channel messages and log entries skipped", &self.bad_messages_total),
-            ("rebuilt", "Documents rebuilt after corruption", &self.rebuilt_total),
-            ("full_calculations", "Full workbook recalculations", &calculations),
-            ("snapshots", "Snapshots written", &self.snapshots_total),
-            ("states", "Document states written to compact the log", &self.states_total),
-            ("snapshot_failures", "Failed snapshot writes", &self.snapshot_failures_total),
-        ] {
-            registry.register(name, help, counter.clone());
-        }
+        register_counts(self, &mut registry);
+        let calculations = ConstCounter::new(rustidocs_calc::full_calculation_count());
+        registry.register("full_calculations", "Full workbook recalculations", calculations);
         for (name, help, durations) in [
             ("seen_seconds", "Time from publishing an edit to receiving it on its channel", &self.seen),
             ("saved_seconds", "Time from publishing an edit until it is confirmed saved", &self.saved),

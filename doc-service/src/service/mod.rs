@@ -121,7 +121,7 @@ impl Service {
             client: client.clone(),
             memory: memory.clone(),
             metrics: metrics.clone(),
-            holder: format!("{:016x}", rng::random_u64()),
+            holder: rng::random_id(),
             schedule: Arc::new(SaveSchedule::new(settings.save_every, beat.0)),
             list_changes: Default::default(),
             idle_after: settings.idle_after,

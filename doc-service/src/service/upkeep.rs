@@ -4,12 +4,14 @@ use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use super::Service;
 use crate::auth::members::MemberError;
 use crate::runtime::announce::PermissionChange;
 use crate::runtime::fetch::Failure;
+use crate::runtime::mail::Mailer;
 use crate::store::audit;
 use crate::store::budgets::StorageReservation;
 use crate::store::catalog::{CatalogError, Meta};
@@ -30,19 +32,13 @@ const BUDGETS_PAUSE: Duration = Duration::from_millis(500);
 impl Service {
     /// Runs the background work until the future is dropped.
     pub async fn run_upkeep(&self) -> Infallible {
-        let mail = async {
-            match &self.mail {
-                Some(mail) => mail.run().await,
-                None => std::future::pending().await,
-            }
-        };
         tokio::select! {
             biased;
             never = self.sync_revocations() => never,
             never = self.track_budgets() => never,
             never = self.maintain_audit_log() => never,
             never = self.finder.run() => never,
-            never = mail => never,
+            never = or_pending(self.mail.as_ref().map(Mailer::run)) => never,
         }
     }
 

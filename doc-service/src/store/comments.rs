@@ -13,7 +13,7 @@ use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::Thread;
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
-use rustidocs_runtime::rng;
+use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::{Duration, now_ms};
 use serde_json::json;
 use sha1::{Digest, Sha1};
@@ -327,11 +327,6 @@ pub fn space_used_by(threads: &Threads, author: &Author) -> Vec<(usize, usize)> 
         Author { id: Some(_), .. } => vec![(size(&|it| it.id == author.id), USER_BYTES_MAX)],
         Author { .. } => Vec::new(),
     }
-}
-
-/// Generates a random id for a command that was sent without an id.
-pub fn random_id() -> String {
-    format!("{:016x}", rng::random_u64())
 }
 
 fn comment_ids(threads: &Threads) -> BTreeSet<&str> {

@@ -106,7 +106,7 @@ fn has_own_content(kind: DocumentKind, items: &Items<'_, '_>) -> bool {
 /// Returns the size in bytes of a block and its contents. Types nest at most
 /// [`shared::limits::UPDATE_NESTING_MAX`] levels deep.
 fn size<'a>(block: &UpdateBlock<'a>, lists: &Lists<'a>, items: &Items<'_, 'a>) -> usize {
-    let mut bytes = block.byte_range().len();
+    let mut bytes = block.bytes.len();
     if let ItemContent::Type(_) = content(block) {
         let parent = Parent::Type(block.id);
         for key in lists.keys(parent).map(Some).chain([None]) {

@@ -71,6 +71,14 @@ pub(crate) async fn wait_until(deadline: Option<Instant>) {
     }
 }
 
+/// Waits for `future`, or forever if there is none. Intended for optional branches of `select!`.
+pub async fn or_pending<T>(future: Option<impl Future<Output = T>>) -> T {
+    match future {
+        Some(future) => future.await,
+        None => std::future::pending().await,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,7 +7,6 @@ use std::time::Duration;
 use rustix::net::sockopt;
 use tokio::net::TcpSocket;
 
-pub use tokio::net::tcp::{ReadHalf, WriteHalf};
 pub use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 
 /// Listens on an address, using the current runtime. An IPv6 listener does not accept IPv4 connections, so

@@ -89,11 +89,6 @@ impl AwarenessChanges {
     pub fn is_empty(&self) -> bool {
         self.added.is_empty() && self.updated.is_empty() && self.removed.is_empty()
     }
-
-    /// All clients in these changes, for [`Awareness::encode`].
-    pub fn clients(&self) -> Vec<ClientId> {
-        [&self.added[..], &self.updated, &self.removed].concat()
-    }
 }
 
 impl Awareness {
@@ -136,12 +131,6 @@ impl Awareness {
         self.clients.get(&own).is_some_and(|entry| {
             entry.state.is_some() && now_ms.saturating_sub(entry.last_seen_ms) >= RENEW_MS
         })
-    }
-
-    /// Renews the state with a higher clock. Returns the update to send.
-    pub fn renew(&mut self, own: ClientId, now_ms: u64) -> Vec<u8> {
-        let state = self.state(own).map(str::to_owned);
-        self.set(own, state, now_ms)
     }
 
     /// Removes clients that have been inactive for [`OUTDATED_MS`], except for the local client (`own`). Also

@@ -29,11 +29,6 @@ pub enum BoundaryStatus {
 }
 
 impl BoundaryScanner {
-    /// Creates a scanner at the start of a reply.
-    pub fn new() -> BoundaryScanner {
-        BoundaryScanner { at: 0, due: vec![1] }
-    }
-
     /// Resumes the scan. The buffer must hold everything from the last call plus any new bytes. After
     /// [`BoundaryStatus::End`], the caller removes the reply from the buffer, and the next call starts on the
     /// next reply.
@@ -82,7 +77,7 @@ impl BoundaryScanner {
 
 impl Default for BoundaryScanner {
     fn default() -> BoundaryScanner {
-        BoundaryScanner::new()
+        BoundaryScanner { at: 0, due: vec![1] }
     }
 }
 
@@ -136,15 +131,11 @@ fn parse_element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, P
 #[inline]
 fn line(buf: &[u8], from: usize) -> Result<Option<(&[u8], usize)>, ProtocolError> {
     let seen = &buf[from..buf.len().min(from + INLINE_BYTES_MAX)];
-    match seen.iter().position(|&byte| byte == b'\r') {
-        Some(end) => match seen.get(end + 1) {
-            None if seen.len() == INLINE_BYTES_MAX => Err(ProtocolError::ReplyLine),
-            None => Ok(None),
-            Some(b'\n') => Ok(Some((&seen[..end], from + end + 2))),
-            Some(_) => Err(ProtocolError::ReplyLine),
-        },
-        None if seen.len() == INLINE_BYTES_MAX => Err(ProtocolError::ReplyLine),
-        None => Ok(None),
+    let end = seen.iter().position(|&byte| byte == b'\r').unwrap_or(seen.len());
+    match seen.get(end + 1) {
+        Some(b'\n') => Ok(Some((&seen[..end], from + end + 2))),
+        None if seen.len() < INLINE_BYTES_MAX => Ok(None),
+        _ => Err(ProtocolError::ReplyLine),
     }
 }
 
@@ -165,7 +156,7 @@ mod tests {
     use super::*;
 
     fn end(bytes: &[u8]) -> Result<BoundaryStatus, ProtocolError> {
-        BoundaryScanner::new().find(bytes, Protocol::Resp3)
+        BoundaryScanner::default().find(bytes, Protocol::Resp3)
     }
 
     #[test]
@@ -193,7 +184,7 @@ mod tests {
     #[test]
     fn scan_resumes_where_it_stopped() {
         let reply = b"*3\r\n$3\r\nabc\r\n:1\r\n+x\r\n";
-        let mut boundary = BoundaryScanner::new();
+        let mut boundary = BoundaryScanner::default();
         for cut in 0..reply.len() {
             assert!(matches!(boundary.find(&reply[..cut], Protocol::Resp2), Ok(BoundaryStatus::Needs(_))));
         }
@@ -210,7 +201,7 @@ mod tests {
         assert_eq!(end(b"?\r\n"), Err(ProtocolError::ReplyType(b'?')));
         assert_eq!(end(&[b'+'; INLINE_BYTES_MAX + 1]), Err(ProtocolError::ReplyLine));
         assert_eq!(
-            BoundaryScanner::new().find(b"%1\r\n", Protocol::Resp2),
+            BoundaryScanner::default().find(b"%1\r\n", Protocol::Resp2),
             Err(ProtocolError::ReplyType(b'%'))
         );
     }

@@ -2,8 +2,6 @@
 //!
 //! redis-server 7.0 prints 17 digits instead: `3.1400000000000001`, not `3.14`.
 
-use std::fmt::Write as _;
-
 /// Formats `number`: `3.14`, `1e+21`, `inf`, `-inf`, `nan`.
 pub fn text(number: f64) -> String {
     if number.is_nan() {
@@ -28,13 +26,7 @@ pub fn text(number: f64) -> String {
     // The number equals its digits times ten to the power of `scale`.
     let scale = exponent - (digits - 1);
     let plain = if scale >= 0 { exponent.abs() < digits + 7 } else { scale > -7 || exponent.abs() < 4 };
-    if plain {
-        return format!("{number}");
-    }
-    let mut text = mantissa.to_owned();
-    // Writing to a String cannot fail.
-    let _ = write!(text, "e{exponent:+}");
-    text
+    if plain { number.to_string() } else { format!("{mantissa}e{exponent:+}") }
 }
 
 #[cfg(test)]

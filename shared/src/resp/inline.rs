@@ -31,8 +31,7 @@ fn read_word<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], Prot
     loop {
         match rest {
             [] => return Ok(rest),
-            [b'"', quoted @ ..] => return double_quoted(quoted, out),
-            [b'\'', quoted @ ..] => return single_quoted(quoted, out),
+            [quote @ (b'"' | b'\''), quoted @ ..] => return read_quoted(*quote, quoted, out),
             [byte, ..] if byte.is_ascii_whitespace() || *byte == 0 => return Ok(&rest[1..]),
             [byte, behind @ ..] => {
                 out.push(*byte);
@@ -42,48 +41,25 @@ fn read_word<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], Prot
     }
 }
 
-fn double_quoted<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
+/// Reads up to the closing `quote`. In single quotes, only the quote itself can be escaped.
+fn read_quoted<'a>(quote: u8, mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
     loop {
-        rest = match rest {
-            [] => return Err(ProtocolError::UnbalancedQuotes),
-            [b'"', behind @ ..] => return after_quote(behind),
-            [b'\\', b'x', high, low, behind @ ..] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
-                out.push(hex(*high) << 4 | hex(*low));
-                behind
+        let (byte, length) = match (quote, rest) {
+            (_, []) => return Err(ProtocolError::UnbalancedQuotes),
+            (_, [byte, behind @ ..]) if *byte == quote => return after_quote(behind),
+            (b'"', [b'\\', b'x', high, low, ..]) if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
+                (hex(*high) << 4 | hex(*low), 4)
             }
-            [b'\\', escaped, behind @ ..] => {
-                out.push(match escaped {
-                    b'n' => b'\n',
-                    b'r' => b'\r',
-                    b't' => b'\t',
-                    b'b' => 0x08,
-                    b'a' => 0x07,
-                    other => *other,
-                });
-                behind
-            }
-            [byte, behind @ ..] => {
-                out.push(*byte);
-                behind
-            }
+            (b'"', [b'\\', b'n', ..]) => (b'\n', 2),
+            (b'"', [b'\\', b'r', ..]) => (b'\r', 2),
+            (b'"', [b'\\', b't', ..]) => (b'\t', 2),
+            (b'"', [b'\\', b'b', ..]) => (0x08, 2),
+            (b'"', [b'\\', b'a', ..]) => (0x07, 2),
+            (b'"', [b'\\', byte, ..]) | (_, [b'\\', byte @ b'\'', ..]) => (*byte, 2),
+            (_, [byte, ..]) => (*byte, 1),
         };
-    }
-}
-
-fn single_quoted<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
-    loop {
-        rest = match rest {
-            [] => return Err(ProtocolError::UnbalancedQuotes),
-            [b'\'', behind @ ..] => return after_quote(behind),
-            [b'\\', b'\'', behind @ ..] => {
-                out.push(b'\'');
-                behind
-            }
-            [byte, behind @ ..] => {
-                out.push(*byte);
-                behind
-            }
-        };
+        out.push(byte);
+        rest = &rest[length..];
     }
 }
 

@@ -27,7 +27,7 @@ pub struct ReplyDecoder {
 impl ReplyDecoder {
     /// Creates a decoder for this RESP version.
     pub fn new(protocol: Protocol) -> ReplyDecoder {
-        ReplyDecoder { protocol, boundary: BoundaryScanner::new(), needed: 1 }
+        ReplyDecoder { protocol, boundary: BoundaryScanner::default(), needed: 1 }
     }
 
     /// The RESP version of the decoder.

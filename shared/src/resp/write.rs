@@ -14,29 +14,23 @@ use super::{Protocol, double as numbers};
 /// Writes `+text`. The text must not contain a newline.
 pub fn simple<B: BufMut>(out: &mut B, text: &str) {
     debug_assert!(!text.contains(['\r', '\n']));
-    out.put_u8(b'+');
-    out.put_slice(text.as_bytes());
-    out.put_slice(b"\r\n");
+    line(out, b'+', text.as_bytes());
 }
 
 /// Writes `-text`. The text starts with its code, such as `ERR` or `WRONGTYPE`. Newlines become spaces,
 /// because an error is a single line.
 pub fn error<B: BufMut>(out: &mut B, text: &str) {
-    out.put_u8(b'-');
     if text.contains(['\r', '\n']) {
-        out.put_slice(text.replace(['\r', '\n'], " ").as_bytes());
+        line(out, b'-', text.replace(['\r', '\n'], " ").as_bytes());
     } else {
-        out.put_slice(text.as_bytes());
+        line(out, b'-', text.as_bytes());
     }
-    out.put_slice(b"\r\n");
 }
 
 /// Writes `:number`.
 #[inline]
 pub fn integer<B: BufMut>(out: &mut B, number: i64) {
-    out.put_u8(b':');
-    decimal(out, number);
-    out.put_slice(b"\r\n");
+    line(out, b':', Digits::new(number).as_ref());
 }
 
 /// Writes a bulk string: `$length` and the bytes.
@@ -147,6 +141,7 @@ pub fn bulk_encoded_len(length: usize) -> usize {
     1 + digits + 2 + length + 2
 }
 
+#[inline]
 fn line<B: BufMut>(out: &mut B, kind: u8, text: &[u8]) {
     out.put_u8(kind);
     out.put_slice(text);
@@ -157,18 +152,11 @@ fn line<B: BufMut>(out: &mut B, kind: u8, text: &[u8]) {
 fn header<B: BufMut>(out: &mut B, kind: u8, count: usize) {
     let digit = |place: usize| b'0' + (count / place % 10) as u8;
     match count {
-        0..10 => return out.put_slice(&[kind, digit(1), b'\r', b'\n']),
-        10..100 => return out.put_slice(&[kind, digit(10), digit(1), b'\r', b'\n']),
-        100..1_000 => return out.put_slice(&[kind, digit(100), digit(10), digit(1), b'\r', b'\n']),
-        _ => {}
+        0..10 => out.put_slice(&[kind, digit(1), b'\r', b'\n']),
+        10..100 => out.put_slice(&[kind, digit(10), digit(1), b'\r', b'\n']),
+        100..1_000 => out.put_slice(&[kind, digit(100), digit(10), digit(1), b'\r', b'\n']),
+        _ => line(out, kind, Digits::new(i64::try_from(count).unwrap_or(i64::MAX)).as_ref()),
     }
-    out.put_u8(kind);
-    decimal(out, i64::try_from(count).unwrap_or(i64::MAX));
-    out.put_slice(b"\r\n");
-}
-
-fn decimal<B: BufMut>(out: &mut B, number: i64) {
-    out.put_slice(Digits::new(number).as_ref());
 }
 
 /// An integer formatted in decimal.

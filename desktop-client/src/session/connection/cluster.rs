@@ -12,6 +12,7 @@ use rustidocs_document::users::Access;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, OpenedDocument};
 use rustidocs_runtime::client::{Client, ClientConfig, ClientError, Subscription, SubscriptionEvent};
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::MESSAGE_BYTES_MAX;
@@ -20,7 +21,7 @@ use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
 use super::control::keep_open_until_deleted;
-use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection, or_pending};
+use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
@@ -129,16 +130,10 @@ impl ClusterLink {
             }
             let outcome = tokio::select! {
                 biased;
-                Some(published) = self.publishing.next() => match published {
-                    Ok(number) => {
-                        self.published = number;
-                        Ok(())
-                    }
-                    Err(error) => {
-                        tracing::info!(%error, "failed to publish an edit");
-                        Err("an edit could not be published")
-                    }
-                },
+                Some(published) = self.publishing.next() => published
+                    .map(|number| self.published = number)
+                    .inspect_err(|error| tracing::info!(%error, "failed to publish an edit"))
+                    .map_err(|_| "an edit could not be published"),
                 number = or_pending(self.saving.as_mut()) => {
                     self.saving = None;
                     self.saved = number;
@@ -262,21 +257,17 @@ impl ClusterLink {
 
     async fn handle(&mut self, message: RoomOutboundMessage) -> Result<(), &'static str> {
         match message {
-            RoomOutboundMessage::Ask(_) => self.reload().await,
-            RoomOutboundMessage::Update { number, update } => {
-                self.publish(number, update);
-                Ok(())
-            }
+            RoomOutboundMessage::Ask(_) => self.reload().await?,
+            RoomOutboundMessage::Update { number, update } => self.publish(number, update),
             RoomOutboundMessage::Answer(update) => {
-                let number = self.published;
-                split_into_messages(update).for_each(|piece| self.publish(number, piece));
-                Ok(())
+                split_into_messages(update).for_each(|piece| self.publish(self.published, piece))
             }
             RoomOutboundMessage::Presence(update) => {
                 let published = self.document_client.publish_awareness(&update).await;
-                published.map_err(|_| "failed to publish to the cluster")
+                published.map_err(|_| "failed to publish to the cluster")?;
             }
         }
+        Ok(())
     }
 
     fn publish(&mut self, number: u64, update: Bytes) {

@@ -6,12 +6,12 @@
 //! deleted.
 
 use rustidocs_runtime::client::{Client, Command, Subscription, SubscriptionEvent};
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::time::{MissedTickBehavior, interval};
 use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
-use super::or_pending;
 use crate::session::limits::HOLD_REPEAT;
 
 /// Requests that a service keep the document open, and repeats the request periodically in case a service

@@ -81,11 +81,3 @@ pub async fn connect(
         ServerAddress::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
     }
 }
-
-/// Waits for `future`, or forever if there is none. Used for optional branches of `select!`.
-pub(super) async fn or_pending<T>(future: Option<impl Future<Output = T>>) -> T {
-    match future {
-        Some(future) => future.await,
-        None => std::future::pending().await,
-    }
-}

@@ -24,7 +24,7 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::i18n::tr;
-use crate::session::connect::{self, ConnectError};
+use crate::session::connect;
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
 use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
@@ -103,10 +103,7 @@ fn parse_access(message: &[u8]) -> Option<Access> {
 /// Opens a WebSocket to a path on the service.
 pub(crate) async fn handshake(service: &ServiceAddress, path: &str) -> Result<Socket, ConnectionError> {
     let ServiceAddress { authority, prefix, encryption, token } = service;
-    let stream = connect::connect(authority, encryption.as_ref()).await.map_err(|error| match error {
-        ConnectError::Away(error) => ConnectionError::Unreachable(error.to_string()),
-        ConnectError::Distrusted(words) => ConnectionError::Refused(words),
-    })?;
+    let stream = connect::connect(authority, encryption.as_ref()).await?;
     let address = format!("ws://{authority}{prefix}{path}");
     let mut request = address.into_client_request().map_err(handshake_error)?;
     if let Some(value) = token.as_ref().and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
@@ -154,10 +151,6 @@ struct SentEdits {
 }
 
 impl SentEdits {
-    fn push(&mut self, number: u64) {
-        self.numbers.push_back(number);
-    }
-
     /// Records that the service has saved a total of `count` edits from this connection. Returns the sequence
     /// number of the last saved edit if that number increased.
     fn mark_saved(&mut self, count: u64) -> Option<u64> {
@@ -193,16 +186,15 @@ impl Reader<'_> {
     }
 
     async fn receive(&mut self, frame: Frame) -> Result<(), &'static str> {
+        const MALFORMED: &str = "the server sent a malformed message";
         let bytes = match frame {
             Frame::Binary(frame) => match self.parts.push_frame(frame) {
                 Ok(Some(bytes)) => bytes,
                 Ok(None) => return Ok(()),
-                Err(_) => return Err("the server sent a malformed message"),
+                Err(_) => return Err(MALFORMED),
             },
-            Frame::Close(reason) => {
-                let Some(CloseFrame { code, reason }) = reason else {
-                    return Err("the server closed the connection");
-                };
+            Frame::Close(None) => return Err("the server closed the connection"),
+            Frame::Close(Some(CloseFrame { code, reason })) => {
                 let code = u16::from(code);
                 tracing::info!(code, %reason, "connection closed by the server");
                 if code == CLOSED_AS_DELETED {
@@ -218,10 +210,9 @@ impl Reader<'_> {
         };
         let owned = |part: &[u8]| bytes.slice_ref(part);
         let message = match Message::decode(&bytes) {
-            Ok(Message::SyncStep1(known)) => match StateVector::decode(known) {
-                Ok(known) => RoomInboundMessage::Asked(known),
-                Err(_) => return Err("the server sent a malformed message"),
-            },
+            Ok(Message::SyncStep1(known)) => {
+                RoomInboundMessage::Asked(StateVector::decode(known).map_err(|_| MALFORMED)?)
+            }
             Ok(Message::SyncStep2(update)) => {
                 self.forward(RoomInboundMessage::Update(owned(update))).await;
                 RoomInboundMessage::Synced
@@ -237,13 +228,12 @@ impl Reader<'_> {
                 let Some(number) = self.sent.lock().mark_saved(edits) else { return Ok(()) };
                 RoomInboundMessage::Saved(number)
             }
-            Ok(Message::Access(json)) => match Access::from_json(json) {
-                Some(access) => RoomInboundMessage::Access(access),
-                None => return Err("the server sent a malformed message"),
-            },
+            Ok(Message::Access(json)) => {
+                RoomInboundMessage::Access(Access::from_json(json).ok_or(MALFORMED)?)
+            }
             // Only relevant to HocuspocusProvider clients.
             Ok(Message::Stateless { .. }) => return Ok(()),
-            Err(_) => return Err("the server sent a malformed message"),
+            Err(_) => return Err(MALFORMED),
         };
         self.forward(message).await;
         Ok(())
@@ -266,7 +256,7 @@ async fn write(
         let message = match &message {
             RoomOutboundMessage::Ask(known) => Message::SyncStep1(&known.encode()).encode(),
             RoomOutboundMessage::Update { number, update } => {
-                sent.lock().push(*number);
+                sent.lock().numbers.push_back(*number);
                 Message::Update(update).encode()
             }
             RoomOutboundMessage::Answer(update) => Message::SyncStep2(update).encode(),
@@ -423,7 +413,7 @@ mod tests {
     #[test]
     fn saved_edit_count_is_tracked_per_connection() {
         let mut sent = SentEdits::default();
-        [3, 4, 9].into_iter().for_each(|number| sent.push(number));
+        [3, 4, 9].into_iter().for_each(|number| sent.numbers.push_back(number));
         assert_eq!(sent.mark_saved(0), None);
         assert_eq!(sent.mark_saved(2), Some(4));
         assert_eq!(sent.mark_saved(2), None, "a duplicate acknowledgment is ignored");

@@ -5,7 +5,7 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::{Meta, MetaLookup, Search};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::OnceCell;
@@ -45,12 +45,8 @@ impl ClusterDirectory {
         kind: DocumentKind,
         title: &str,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
-        let id = match id {
-            Some(id) => id,
-            None => format!("{:016x}", random_u64())
-                .parse()
-                .map_err(|_| DirectoryError::Refused(tr("Couldn’t create the document.").into()))?,
-        };
+        let id = id.map_or_else(|| random_id().parse(), Ok);
+        let id = id.map_err(|_| DirectoryError::Refused(tr("Couldn’t create the document.").into()))?;
         with_timeout(DIRECTORY_DEADLINE, async {
             let catalog = self.catalog().await?;
             let meta = Meta { kind, title: title.to_owned(), ..Meta::default_for(&id, now_ms()) };

@@ -16,7 +16,8 @@ use shared::names::DocumentId;
 use super::{DirectoryError, DocumentEntry, ListFilter, Listing, Meta};
 use crate::i18n::tr;
 use crate::session::Body;
-use crate::session::connect::{ConnectError, connect};
+use crate::session::connect::connect;
+use crate::session::connection::ConnectionError;
 use crate::session::limits::{
     CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX, FILE_DEADLINE,
     SEARCH_DEADLINE,
@@ -147,7 +148,11 @@ impl ServiceDirectory {
         deadline: Duration,
     ) -> Result<(StatusCode, Bytes), DirectoryError> {
         let stream = timeout(CONNECT_DEADLINE, connect(&self.0.authority, self.0.encryption.as_ref())).await;
-        let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
+        let stream = match stream {
+            Ok(Ok(stream)) => stream,
+            Ok(Err(ConnectionError::Refused(why))) => return Err(DirectoryError::Refused(why)),
+            _ => return Err(DirectoryError::Unreachable),
+        };
         let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
         let (mut sender, connection) = handshake.map_err(|_| DirectoryError::Unreachable)?;
         let driver = task::spawn(connection);
@@ -178,15 +183,6 @@ impl ServiceDirectory {
         let answer = answer.await;
         driver.abort();
         answer.ok_or(DirectoryError::Unreachable)
-    }
-}
-
-impl From<ConnectError> for DirectoryError {
-    fn from(error: ConnectError) -> DirectoryError {
-        match error {
-            ConnectError::Away(_) => DirectoryError::Unreachable,
-            ConnectError::Distrusted(words) => DirectoryError::Refused(words),
-        }
     }
 }
 

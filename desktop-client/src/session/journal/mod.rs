@@ -23,6 +23,7 @@ pub mod record;
 pub mod state_dir;
 
 pub use record::{Contents, Header};
+pub(crate) use state_dir::replace_file;
 pub use state_dir::{OrphanedJournal, StateDir};
 
 /// An open journal. Its file is locked.

@@ -4,9 +4,10 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rustidocs_document::DocumentKind;
 use rustidocs_runtime::fs::{self, File};
-use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::rng::{random_id, random_u64};
 use shared::names::DocumentId;
 
 use super::record::{self, Contents, Header};
@@ -148,11 +149,8 @@ impl StateDir {
         kind: DocumentKind,
         state: &[u8],
     ) -> io::Result<()> {
-        let folder = self.create_document_dir(document)?;
-        let beside = folder.join(format!("{:016x}.{COPY}", random_u64()));
-        fs::write(&beside, state)?;
-        fs::make_private(&beside)?;
-        fs::rename(&beside, self.local_copy_path(document, kind))
+        self.create_document_dir(document)?;
+        replace_file(&self.local_copy_path(document, kind), state, false)
     }
 
     /// Removes a deleted document's files, except for journals that are locked by other windows.
@@ -257,18 +255,25 @@ fn open_orphaned_journal(path: PathBuf) -> Option<OrphanedJournal> {
 
 /// Derives a file name from a server or document name. Long names are truncated and end in a hash.
 fn to_file_name(name: &str) -> String {
-    let mut readable = String::new();
-    for byte in name.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' => readable.push(char::from(byte)),
-            _ => readable.push_str(&format!("%{byte:02X}")),
-        }
-    }
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+    let mut readable = utf8_percent_encode(name, ESCAPED).to_string();
     if readable.len() > NAME_BYTES_MAX {
         readable.truncate(NAME_BYTES_MAX);
         readable.push_str(&format!("~{:08x}", crc32fast::hash(name.as_bytes())));
     }
     readable
+}
+
+/// Atomically replaces a file that only this user can read. With `is_durable`, waits until it is on disk.
+pub(crate) fn replace_file(path: &Path, bytes: impl AsRef<[u8]>, is_durable: bool) -> io::Result<()> {
+    let (folder, beside) = (path.parent().unwrap_or(path), path.with_extension(random_id()));
+    fs::create_private_dir(folder)?;
+    let written = match is_durable {
+        true => fs::create_private(&beside, bytes.as_ref()),
+        false => fs::write(&beside, bytes).and_then(|()| fs::make_private(&beside)),
+    };
+    written.and_then(|()| fs::rename(&beside, path)).inspect_err(|_| _ = fs::remove_file(&beside))?;
+    if is_durable { fs::sync_dir(folder) } else { Ok(()) }
 }
 
 #[cfg(test)]

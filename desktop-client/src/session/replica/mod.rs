@@ -16,4 +16,4 @@ pub mod text;
 
 pub use change::ViewChange;
 pub use sheet::SheetReplica;
-pub use text::{CorruptReplicaError, TextReplica, UndoOutcome};
+pub use text::{TextReplica, UndoOutcome};

@@ -1,10 +1,9 @@
 //! The local replica of a spreadsheet. Undo covers only local edits.
 
 use bytes::Bytes;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_sheet::{InputContext, SheetDocument, Workbook, WorkbookChange};
 use shared::protocol::state_vector::ClientId;
-
-use super::text::CorruptReplicaError;
 
 /// A spreadsheet replica. Another thread can borrow it for long-running work, during which the UI shows the
 /// previous workbook.
@@ -16,7 +15,7 @@ pub struct SheetReplica {
     shown: Workbook,
     undo_state: (bool, bool),
     /// True while the document has only the default empty sheet.
-    untouched: bool,
+    pub untouched: bool,
 }
 
 impl SheetReplica {
@@ -25,9 +24,9 @@ impl SheetReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<SheetReplica, CorruptReplicaError> {
-        let document = SheetDocument::new(client).map_err(|_| CorruptReplicaError)?;
+    /// Returns [`EnginePanic`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<SheetReplica, EnginePanic> {
+        let document = SheetDocument::new(client).map_err(|_| EnginePanic)?;
         let (shown, undo_state) = Default::default();
         Ok(SheetReplica { document: Some(document), shown, undo_state, untouched: true })
     }
@@ -62,16 +61,6 @@ impl SheetReplica {
         self.document.take()
     }
 
-    /// Returns true if the document has had no local edits or remote updates.
-    pub fn is_unmodified(&self) -> bool {
-        self.untouched
-    }
-
-    /// Marks the document as edited.
-    pub fn mark_modified(&mut self) {
-        self.untouched = false;
-    }
-
     /// Sets the locale conventions used to parse the numbers and dates that the user enters.
     pub fn set_input_context(&mut self, context: InputContext) {
         if let Some(document) = &mut self.document {
@@ -90,13 +79,13 @@ impl SheetReplica {
 ///
 /// # Errors
 ///
-/// Returns [`CorruptReplicaError`] if the document becomes corrupt. Rejected updates are logged and skipped
+/// Returns [`EnginePanic`] if the document becomes corrupt. Rejected updates are logged and skipped
 /// without causing an error.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,
     updates: &[Bytes],
-) -> Result<Vec<WorkbookChange>, CorruptReplicaError> {
+) -> Result<Vec<WorkbookChange>, EnginePanic> {
     let mut updates = updates;
     let mut changes = Vec::new();
     if let Some((first, rest)) = updates.split_first()
@@ -117,5 +106,5 @@ pub fn apply(
         }
         changes.extend(more);
     }
-    if document.document().is_broken() { Err(CorruptReplicaError) } else { Ok(changes) }
+    if document.document().is_broken() { Err(EnginePanic) } else { Ok(changes) }
 }

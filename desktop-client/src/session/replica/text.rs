@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use rustidocs_document::TextDocument;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::text::anchor::AnchorSide;
 use rustidocs_document::text::{Anchor, Delta, TextChange, VisibleText, delta};
 use rustidocs_markdown::{ChangeCause, Splice, TableRepairState, repair};
@@ -11,11 +12,6 @@ use shared::protocol::state_vector::ClientId;
 
 use super::change::ViewChange;
 use crate::session::collaborator::Caret;
-
-/// The document is no longer usable. The user has to reopen it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the document can no longer be edited")]
-pub struct CorruptReplicaError;
 
 /// The result of an undo, redo or repair operation.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -46,9 +42,9 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<TextReplica, CorruptReplicaError> {
-        let document = TextDocument::new(client).map_err(|_| CorruptReplicaError)?;
+    /// Returns [`EnginePanic`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<TextReplica, EnginePanic> {
+        let document = TextDocument::new(client)?;
         Ok(TextReplica {
             document,
             started: Instant::now(),
@@ -79,13 +75,13 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
     pub fn splice(
         &mut self,
         at: usize,
         deleted: usize,
         inserted: &str,
-    ) -> Result<Option<Bytes>, CorruptReplicaError> {
+    ) -> Result<Option<Bytes>, EnginePanic> {
         if self.is_read_only() {
             return Ok(None);
         }
@@ -99,7 +95,7 @@ impl TextReplica {
         } else {
             at
         };
-        let update = self.document.splice(at, deleted, inserted, now).map_err(|_| CorruptReplicaError)?;
+        let update = self.document.splice(at, deleted, inserted, now)?;
         Ok(update.map(Bytes::from))
     }
 
@@ -107,11 +103,11 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
-    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, CorruptReplicaError> {
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
+    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, EnginePanic> {
         self.memory.record(&self.document, splices);
         let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
-        Ok(self.document.splice_all(splices).map_err(|_| CorruptReplicaError)?.map(Bytes::from))
+        Ok(self.document.splice_all(splices)?.map(Bytes::from))
     }
 
     /// Repairs Markdown markup that was broken by conflicting edits during the latest [`apply`](Self::apply),
@@ -120,15 +116,13 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
-    pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, CorruptReplicaError> {
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
+    pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, EnginePanic> {
         let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
             return Ok(UndoOutcome::default());
         };
         let cause = if is_reconnect { ChangeCause::Reconnect } else { cause };
-        repair(&mut self.document, &before, &steps, cause, &mut self.memory)
-            .map(undo_outcome)
-            .map_err(|_| CorruptReplicaError)
+        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undo_outcome)
     }
 
     /// See [`TableRepairState::take_duplicate_flag`].
@@ -140,9 +134,9 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document becomes corrupt. Rejected updates are logged and
+    /// Returns [`EnginePanic`] if the document becomes corrupt. Rejected updates are logged and
     /// skipped without causing an error.
-    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
+    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, EnginePanic> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();
         let steps = self.apply_to_content(updates)?;
@@ -154,7 +148,7 @@ impl TextReplica {
         Ok(ViewChange::from_delta(delta::diff(&shown, &self.text().to_string())))
     }
 
-    fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
+    fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, EnginePanic> {
         self.unrepaired = None;
         let mut updates = updates;
         let mut steps = Vec::new();
@@ -182,7 +176,7 @@ impl TextReplica {
             tracing::warn!(%error, "rejected an update");
         }
         if self.document.document().is_broken() {
-            return Err(CorruptReplicaError);
+            return Err(EnginePanic);
         }
         steps.extend(ViewChange::from_delta(walk));
         Ok(steps)
@@ -190,15 +184,11 @@ impl TextReplica {
 
     /// Checks whether the document is stored in another editor's format. This check is only needed after
     /// edits outside `content`, or if the document is already read-only.
-    fn detect_foreign_format(&mut self) -> Result<(), CorruptReplicaError> {
+    fn detect_foreign_format(&mut self) -> Result<(), EnginePanic> {
         let others = self.document.document().non_text_block_count();
         if self.is_read_only() || others != self.others {
             self.others = others;
-            self.elsewhere = self
-                .document
-                .text_outside_content()
-                .map_err(|_| CorruptReplicaError)?
-                .map(|text| VisibleText::new(&text));
+            self.elsewhere = self.document.text_outside_content()?.map(|text| VisibleText::new(&text));
         }
         Ok(())
     }
@@ -207,8 +197,8 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
-    pub fn undo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
+    pub fn undo(&mut self) -> Result<UndoOutcome, EnginePanic> {
         self.revert(TextDocument::undo)
     }
 
@@ -216,20 +206,20 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
-    pub fn redo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
+    pub fn redo(&mut self) -> Result<UndoOutcome, EnginePanic> {
         self.revert(TextDocument::redo)
     }
 
-    fn revert<E>(
+    fn revert(
         &mut self,
-        step: fn(&mut TextDocument) -> Result<Option<TextChange>, E>,
-    ) -> Result<UndoOutcome, CorruptReplicaError> {
+        step: fn(&mut TextDocument) -> Result<Option<TextChange>, EnginePanic>,
+    ) -> Result<UndoOutcome, EnginePanic> {
         if self.is_read_only() {
             return Ok(UndoOutcome::default());
         }
         let before = self.document.visible().clone();
-        let change = step(&mut self.document).map_err(|_| CorruptReplicaError)?;
+        let change = step(&mut self.document)?;
         self.unrepaired = change.as_ref().map(|change| {
             (before, change.steps.clone(), ChangeCause::Undo { had_insertions: change.had_insertions })
         });

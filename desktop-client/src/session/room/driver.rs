@@ -10,6 +10,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::{Access, AccessRole};
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
@@ -22,12 +23,11 @@ use super::{EditRejection, Room, RoomInboundMessage, RoomOutboundMessage};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
 use crate::session::collaborator::Collaborator;
-use crate::session::connection::{self, ConnectionError, DocumentConnection, or_pending};
+use crate::session::connection::{self, ConnectionError, DocumentConnection};
 use crate::session::directory::{Directory, DirectoryError};
 use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpenRequestId};
-use crate::session::notice::UserNotice;
 use crate::session::server::ServerAddress;
 
 mod leaving;
@@ -146,36 +146,21 @@ pub struct Driver {
     refused: Option<String>,
 }
 
-/// An event that wakes up the driver.
-enum Event {
-    Command(RoomCommand),
-    Received(Vec<RoomInboundMessage>),
-    /// True if the connection can accept another message, false if it is closed.
-    LinkTakes(bool),
-    Attempted(Result<DocumentConnection, ConnectionError>),
-    Nothing,
-}
-
 impl Driver {
     /// Opens the room from the document's local files.
     pub fn new(opening: RoomOptions, context: RoomContext, commands: mpsc::Receiver<RoomCommand>) -> Driver {
         let mut room = Room::new(opening.kind, opening.client, random_client_id(), &context.person);
         let copy = context.folder.read_local_copy(&opening.document, opening.kind);
-        let opened = context.folder.open(&opening.document, opening.kind.as_str(), room.pending_mut());
-        let (journal, left) = match opened {
-            Ok((journal, left)) => (Some(journal), left),
-            Err(error) => {
-                tracing::error!(%error, "failed to open the journal");
-                (None, Vec::new())
-            }
-        };
+        let opened = context.folder.open(&opening.document, opening.kind.as_str(), &mut room.pending);
+        let opened = opened.inspect_err(|error| tracing::error!(%error, "failed to open the journal"));
+        let (journal, left) = opened.map(|(journal, left)| (Some(journal), left)).unwrap_or_default();
         room.restore(copy.as_deref(), &left);
         if let ServerAddress::Service(service) = &context.server
             && service.token.as_ref().is_some_and(|token| token.is_read_only())
         {
             room.set_access(Access { role: AccessRole::Read, ..Access::without_auth() });
         }
-        room.set_journaled(journal.is_some());
+        room.kept = journal.is_some();
         let now = Instant::now();
         Driver {
             is_hidden: false,
@@ -213,7 +198,7 @@ impl Driver {
             self.notify_ui();
             // Without write permission, edits stay in the journal.
             let has_sent =
-                self.room.pending().is_empty() || self.connection.is_some() && !self.room.can_write();
+                self.room.pending.is_empty() || self.connection.is_some() && !self.room.can_write();
             if self.gone || self.is_hidden && has_sent && self.suspend().await.is_break() {
                 break;
             }
@@ -227,21 +212,15 @@ impl Driver {
             self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone())));
         }
         let (wake, has_message) = (self.wake_at(), self.has_message());
-        let occurred = tokio::select! {
+        tokio::select! {
             biased;
-            command = self.commands.recv() => Event::Command(command.unwrap_or(RoomCommand::Stop)),
-            messages = next_messages(&mut self.connection) => Event::Received(messages),
-            takes = wait_for_capacity(&self.to_server), if has_message => Event::LinkTakes(takes),
-            made = or_pending(self.attempt.as_mut()) => Event::Attempted(made),
-            () = sleep_until(wake) => Event::Nothing,
-        };
-        match occurred {
-            Event::Command(command) => self.execute(command)?,
-            Event::Received(messages) => self.on_messages(messages),
-            Event::LinkTakes(true) => self.send_next(),
-            Event::LinkTakes(false) => self.to_server = None,
-            Event::Attempted(made) => self.on_connect_result(made),
-            Event::Nothing => {}
+            command = self.commands.recv() => self.execute(command.unwrap_or(RoomCommand::Stop))?,
+            messages = next_messages(&mut self.connection) => self.on_messages(messages),
+            is_open = wait_for_capacity(&self.to_server), if has_message => {
+                if is_open { self.send_next() } else { self.to_server = None }
+            }
+            made = or_pending(self.attempt.as_mut()) => self.on_connect_result(made),
+            () = sleep_until(wake) => {}
         }
         self.on_timer();
         ControlFlow::Continue(())
@@ -260,7 +239,7 @@ impl Driver {
     fn execute(&mut self, command: RoomCommand) -> ControlFlow<()> {
         match command {
             RoomCommand::Edit(update) => self.edit(update),
-            RoomCommand::Presence(field, value) => self.room.set_presence(field, value),
+            RoomCommand::Presence(field, value) => self.room.presence.set(field, value),
             RoomCommand::RemoveOtherRoots => {
                 for update in self.room.remove_other_roots() {
                     self.edit(update);
@@ -283,7 +262,7 @@ impl Driver {
                     && let Err(error) = edits.iter().try_for_each(|edit| journal.append(edit))
                 {
                     tracing::error!(%error, "failed to write the journal");
-                    self.room.set_journaled(false);
+                    self.room.kept = false;
                 }
                 self.sync_at.get_or_insert_with(|| Instant::now() + JOURNAL_SYNC_WAIT);
                 self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
@@ -307,13 +286,13 @@ impl Driver {
         for message in messages {
             match message {
                 // The user can still copy the unsaved edits, or restore the document.
-                RoomInboundMessage::Deleted if self.opening.id != 0 && !self.room.pending().is_empty() => {
+                RoomInboundMessage::Deleted if self.opening.id != 0 && !self.room.pending.is_empty() => {
                     self.room.on_access_denied(tr("This document was deleted.").to_owned());
                 }
                 RoomInboundMessage::Deleted => self.on_deleted(),
                 RoomInboundMessage::Refused(ref why) => self.on_change_rejected(why),
                 // The document becomes available offline after its first download.
-                RoomInboundMessage::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
+                RoomInboundMessage::Synced if !self.room.ready => self.copy_at = Some(Instant::now()),
                 RoomInboundMessage::Synced => self.needs_repair |= self.is_copy_final,
                 RoomInboundMessage::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
@@ -337,15 +316,15 @@ impl Driver {
         if self.link_since.take().is_some_and(|since| self.backoff.reset_if_stable(since.elapsed())) {
             self.refused = None;
         }
-        let wait = if self.room.is_rejected() { REFUSED_WAIT } else { self.backoff.next_delay() };
+        let wait = if self.room.refused { REFUSED_WAIT } else { self.backoff.next_delay() };
         self.attempt_at = Instant::now() + wait;
         self.room.on_disconnect(self.now_ms());
     }
 
     fn on_saved(&mut self, number: u64) {
         let Some(journal) = &mut self.journal else { return };
-        match journal.mark_saved(number, self.room.pending()) {
-            Ok(()) if self.room.pending().is_empty() => self.room.set_journaled(true),
+        match journal.mark_saved(number, &self.room.pending) {
+            Ok(()) if self.room.pending.is_empty() => self.room.kept = true,
             Ok(()) => {}
             Err(error) => tracing::warn!(%error, "failed to trim the journal"),
         }
@@ -386,7 +365,7 @@ impl Driver {
     /// edits cannot be delivered, so they stay in the journal. If the page is still visible, the window
     /// reopens the document with the correct kind.
     fn on_kind_mismatch(&mut self, kind: DocumentKind) {
-        if !self.room.pending().is_empty() {
+        if !self.room.pending.is_empty() {
             let kept = if self.room.status(self.now_ms()).kept {
                 tr("Your changes are saved on this computer.")
             } else {
@@ -411,7 +390,7 @@ impl Driver {
     /// Notifies the user that the server rejected a message and closed the connection. If there are no
     /// unsaved changes, the message was not an edit, so nothing is shown.
     fn on_change_rejected(&mut self, why: &str) {
-        if !self.room.pending().is_empty() {
+        if !self.room.pending.is_empty() {
             self.notify_once(why.to_owned(), tr!("The server rejected this change: {why}", why));
         }
     }
@@ -419,7 +398,7 @@ impl Driver {
     /// Notifies the user of a rejection, without repeating the notice on every retry.
     fn notify_once(&mut self, why: String, words: String) {
         if self.refused.as_ref() != Some(&why) && self.opening.id != 0 {
-            self.context.mailbox.notify(UserNotice::new(words));
+            self.context.mailbox.notify(words);
             self.refused = Some(why);
         }
     }
@@ -474,35 +453,33 @@ impl Driver {
 
     fn notify_ui(&mut self) {
         self.discard_stale_copy();
-        let (foreign, peers) = (self.room.take_remote_updates(), self.room.take_peers());
-        let (status, ready) = (self.room.status(self.now_ms()), self.room.is_ready());
+        let (foreign, peers) = (self.room.take_remote_updates(), self.room.presence.take_peers());
+        let (status, ready) = (self.room.status(self.now_ms()), self.room.ready);
         if self.is_hidden && !status.can_write() {
             self.warn_if_unsaved();
         }
         if self.opening.id == 0 {
             return;
         }
-        let other_roots = self.room.take_other_roots(self.now_ms());
+        let other_roots = self.room.other_roots.take(&self.room.document, self.now_ms());
         self.context.mailbox.post_document(self.opening.id, |news| {
             news.updates.extend(foreign);
             news.other_roots = other_roots.or(news.other_roots.take());
             news.ready |= ready;
             news.status = Some(status);
-            if peers.is_some() {
-                news.peers = peers;
-            }
+            news.peers = peers.or(news.peers.take());
         });
     }
 
     fn warn_if_unsaved(&mut self) {
-        if self.room.pending().is_empty() || std::mem::replace(&mut self.has_warned, true) {
+        if self.room.pending.is_empty() || std::mem::replace(&mut self.has_warned, true) {
             return;
         }
         let (document, mailbox) = (self.opening.document.clone(), &self.context.mailbox);
         if self.opening.id == 0 {
             // These edits are from an earlier launch, so there is no page to return to.
             let message = tr!("Your changes to “{title}” couldn’t be saved.", title = document);
-            mailbox.notify(UserNotice::new(message));
+            mailbox.notify(message);
         } else {
             mailbox.post(|batch| batch.unsaved.push((document, self.opening.kind)));
         }
@@ -518,7 +495,7 @@ impl Driver {
     fn remove_local_files(&mut self) {
         self.gone = true;
         self.copy_at = None;
-        self.room.pending_mut().mark_saved_through(u64::MAX);
+        self.room.pending.mark_saved_through(u64::MAX);
         self.on_saved(u64::MAX);
         if let Err(error) = self.context.folder.remove_document(&self.opening.document) {
             tracing::warn!(%error, "failed to remove local data for a deleted document");
@@ -526,9 +503,7 @@ impl Driver {
     }
 
     fn close_page(&self, words: &str) {
-        self.context
-            .mailbox
-            .post_document(self.opening.id, |news| news.closed = Some(UserNotice::new(words)));
+        self.context.mailbox.post_document(self.opening.id, |news| news.closed = Some(words.to_owned()));
     }
 }
 
@@ -578,8 +553,5 @@ async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<RoomI
 
 /// Waits until the connection can accept another message. Returns false if it is closed.
 async fn wait_for_capacity(to_server: &Option<mpsc::Sender<RoomOutboundMessage>>) -> bool {
-    match to_server {
-        Some(to_server) => to_server.reserve().await.is_ok(),
-        None => std::future::pending().await,
-    }
+    or_pending(to_server.as_ref().map(mpsc::Sender::reserve)).await.is_ok()
 }

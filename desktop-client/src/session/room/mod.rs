@@ -15,16 +15,14 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use rustidocs_document::other_roots::OtherRoots;
 use rustidocs_document::update::redact::Placeholders;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_document::{ApplyOutcome, Document, DocumentKind, UpdateValidationError, validate};
-use serde_json::Value;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 
-use super::collaborator::{Collaborator, Peer};
+use super::collaborator::Collaborator;
 use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
 use super::notice::to_sentence;
 use super::pending::{LocalEdit, PendingEdits};
@@ -138,16 +136,6 @@ impl Room {
         }
     }
 
-    /// The unsaved edits.
-    pub fn pending(&self) -> &PendingEdits {
-        &self.pending
-    }
-
-    /// Gives the driver mutable access to the queue of unsaved edits.
-    pub fn pending_mut(&mut self) -> &mut PendingEdits {
-        &mut self.pending
-    }
-
     /// Applies an edit from the page and returns the edits to write to the journal. A large edit, such as a
     /// big paste, is split into smaller edits.
     ///
@@ -156,7 +144,7 @@ impl Room {
     /// Returns [`EditRejection::Full`] if there are too many unsaved edits, or [`EditRejection::Bad`] if the
     /// document rejects the update.
     pub fn apply_local_edit(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<LocalEdit>, EditRejection> {
-        if self.is_full() {
+        if self.pending.bytes() >= PENDING_BYTES_MAX {
             return Err(EditRejection::Full);
         }
         let mut edits = Vec::with_capacity(1);
@@ -167,21 +155,6 @@ impl Room {
         self.saving.record_edit(now_ms);
         self.other_roots.mark_changed();
         Ok(edits)
-    }
-
-    /// Returns true if there are too many unsaved edits to accept more.
-    pub fn is_full(&self) -> bool {
-        self.pending.bytes() >= PENDING_BYTES_MAX
-    }
-
-    /// Sets a field of the local awareness state, such as the caret.
-    pub fn set_presence(&mut self, field: &str, value: Value) {
-        self.presence.set(field, value);
-    }
-
-    /// Records whether the unsaved edits are stored on the local disk.
-    pub fn set_journaled(&mut self, kept: bool) {
-        self.kept = kept;
     }
 
     /// Sets the user's access level for the document. Unsaved edits are not sent unless the user has write
@@ -309,11 +282,6 @@ impl Room {
         std::mem::take(&mut self.foreign)
     }
 
-    /// Returns the document's extra Yjs root types, if they may have changed since the last call.
-    pub fn take_other_roots(&mut self, now_ms: u64) -> Option<OtherRoots> {
-        self.other_roots.take(&self.document, now_ms)
-    }
-
     /// Returns the edits that clear the document's extra Yjs root types, to be passed to
     /// [`Room::apply_local_edit`]. The page receives them as if they were remote edits.
     pub fn remove_other_roots(&mut self) -> Vec<Bytes> {
@@ -323,29 +291,9 @@ impl Room {
         updates
     }
 
-    /// Returns the peer list if it has changed since the last call.
-    pub fn take_peers(&mut self) -> Option<Vec<Peer>> {
-        self.presence.take_peers()
-    }
-
-    /// Returns true if the server rejects the pending edits, so reconnecting soon will not help.
-    pub fn is_rejected(&self) -> bool {
-        self.refused
-    }
-
     /// Returns true if the user can edit the document.
     pub fn can_write(&self) -> bool {
         self.access.role >= AccessRole::Write
-    }
-
-    /// Returns true if there is content to display.
-    pub fn is_ready(&self) -> bool {
-        self.ready
-    }
-
-    /// Returns true if the document must be reopened without its local copy.
-    pub fn is_stale(&self) -> bool {
-        self.is_stale
     }
 
     /// The connection and save status.

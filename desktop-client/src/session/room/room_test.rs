@@ -174,9 +174,9 @@ fn local_copy_is_shown_before_connecting() {
     ben.type_text(0, "copy");
     let copy = ben.0.document().snapshot().unwrap();
     let mut room = room();
-    let edit = room.pending_mut().push(ben.type_text(4, " and left")).clone();
+    let edit = room.pending.push(ben.type_text(4, " and left")).clone();
     room.restore(Some(&copy), &[edit]);
-    assert!(room.is_ready());
+    assert!(room.ready);
     let mut page = Typist::new(PAGE);
     for update in room.take_remote_updates() {
         page.0.apply(&[&update]);
@@ -254,7 +254,7 @@ proptest! {
                 Step::Talk(messages) => exchange_messages(&mut windows, &mut server, me, messages),
             }
             for window in &windows {
-                if window.room.pending().is_empty() {
+                if window.room.pending.is_empty() {
                     let known = server.0.document().state_vector();
                     let own = window.page.0.document().client();
                     prop_assert!(known.clock(own) >= window.page.0.document().clock(own));
@@ -272,7 +272,7 @@ proptest! {
         let text = plain_text(server.0.document()).unwrap();
         for window in &windows {
             prop_assert_eq!(window.page.0.visible().to_string(), text.clone());
-            prop_assert!(window.room.pending().is_empty());
+            prop_assert!(window.room.pending.is_empty());
             prop_assert_eq!(window.room.status(NOW_MS).label(), "All changes saved");
         }
     }

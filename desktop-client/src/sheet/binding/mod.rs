@@ -19,6 +19,7 @@ use gtk::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::{EvaluatorClient, Values};
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_editor::comments::CellAnchor;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Command, Operation};
@@ -37,8 +38,8 @@ use super::tools::Toolbar;
 use crate::i18n::tr;
 use crate::session::collaborator::Peer;
 use crate::session::outgoing::OutgoingEdits;
+use crate::session::replica::SheetReplica;
 use crate::session::replica::sheet::apply;
-use crate::session::replica::{CorruptReplicaError, SheetReplica};
 use crate::ui::accessible::with_accessible_name;
 
 mod data;
@@ -212,8 +213,8 @@ impl Binding {
         if self.defer_updates(updates) {
             return;
         }
-        let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().is_unmodified());
-        self.replica.borrow_mut().mark_modified();
+        let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().untouched);
+        self.replica.borrow_mut().untouched = false;
         self.is_opening.set(is_untouched);
         let selected = self.anchor_selection().filter(|_| !is_untouched);
         let viewport = self.anchor_viewport().filter(|_| !is_untouched);
@@ -226,7 +227,7 @@ impl Binding {
                 }
                 match applied {
                     Ok(changes) => binding.show(&changes),
-                    Err(CorruptReplicaError) => (binding.report)(BindingEvent::Failed),
+                    Err(EnginePanic) => (binding.report)(BindingEvent::Failed),
                 }
                 if let Some(viewport) = viewport {
                     binding.restore_viewport(viewport);

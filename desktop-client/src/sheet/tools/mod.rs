@@ -154,8 +154,8 @@ impl Toolbar {
         };
         let button: gtk::MenuButton = control.button();
         match control.id {
-            "textColor" => button.set_child(Some(self.0.letters.widget())),
-            "fillColor" => button.set_child(Some(self.0.fill.widget())),
+            "textColor" => button.set_child(Some(&self.0.letters.area)),
+            "fillColor" => button.set_child(Some(&self.0.fill.area)),
             "font" => button.set_child(Some(&hbox(0, &[&self.0.size, &icon("down")]))),
             _ => {}
         }

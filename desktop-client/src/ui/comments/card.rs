@@ -138,7 +138,7 @@ impl Card {
         for comment in &thread.comments {
             parts.push(Part::Byline(comment.clone()));
             parts.push(match composers.iter().position(|it| it.edited_comment_id() == Some(&comment.id)) {
-                Some(at) => Part::Composer(composers.remove(at).widget().clone()),
+                Some(at) => Part::Composer(composers.remove(at).root.clone()),
                 None => Part::Text { text: comment.text.clone(), is_selectable: self.is_active },
             });
             if !comment.mentions.is_empty() {
@@ -154,7 +154,7 @@ impl Card {
         if !decisions.is_empty() {
             parts.push(Part::Actions { quote: None, buttons: decisions });
         }
-        parts.extend(composers.iter().map(|it| Part::Composer(it.widget().clone())));
+        parts.extend(composers.iter().map(|it| Part::Composer(it.root.clone())));
         parts
     }
 

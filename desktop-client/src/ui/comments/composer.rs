@@ -20,7 +20,7 @@ pub(super) struct Composer {
     /// A snapshot of the thread from when the user started writing. A new thread has no comments.
     pub(super) thread: Thread,
     edited: Option<Comment>,
-    root: gtk::Box,
+    pub(super) root: gtk::Box,
     suggestion: Option<gtk::TextView>,
     text: gtk::TextView,
     hint: gtk::Label,
@@ -72,10 +72,6 @@ impl Composer {
         }
         composer.update();
         composer
-    }
-
-    pub(super) fn widget(&self) -> &gtk::Box {
-        &self.root
     }
 
     /// The id of the comment being edited.

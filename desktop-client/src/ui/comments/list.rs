@@ -26,7 +26,7 @@ const DISTANCE_MAX: i32 = 15_000;
 type Layout = (i32, Option<(usize, i32)>);
 
 pub(super) struct ThreadListView {
-    root: gtk::Box,
+    pub(super) root: gtk::Box,
     begin: gtk::Box,
     suggest: gtk::Button,
     /// The filter buttons: Unresolved, For you and Resolved.
@@ -105,10 +105,6 @@ impl ThreadListView {
             writing_line: Cell::new(None),
             act,
         }
-    }
-
-    pub(super) fn widget(&self) -> &gtk::Box {
-        &self.root
     }
 
     pub(super) fn update_buttons(&self, may_comment: bool, is_text: bool) {

@@ -31,6 +31,7 @@ use crate::session::status::DocumentStatus;
 use crate::ui::status_bar::StatusBar;
 use crate::ui::watch::Watch;
 use crate::ui::weak;
+use crate::ui::widgets::hbox;
 
 mod card;
 mod composer;
@@ -107,8 +108,9 @@ type IntentHandler = Rc<dyn Fn(Intent)>;
 
 /// The comments panel and its header bar button.
 pub struct Comments {
-    flap: adw::Flap,
-    button: gtk::ToggleButton,
+    /// Contains both the pages and the comments panel.
+    pub(crate) flap: adw::Flap,
+    pub(crate) button: gtk::ToggleButton,
     count: gtk::Label,
     list: ThreadListView,
     /// The Comment button shown next to the selected text.
@@ -161,7 +163,7 @@ impl Comments {
                 });
             });
             let (list, drafts) = (ThreadListView::new(&act), Drafts::new(&act));
-            let (panel, offer) = (list.widget(), add_comment_button(&act));
+            let (panel, offer) = (&list.root, add_comment_button(&act));
             panel.set_width_request(WIDTH);
             panel.set_hexpand(false);
             panel.add_css_class("background");
@@ -178,10 +180,8 @@ impl Comments {
                 .build();
             let (button, count): (gtk::ToggleButton, _) =
                 (with_accessible_name(tr("Comments")), gtk::Label::new(None));
-            let face = gtk::Box::new(gtk::Orientation::Horizontal, 4);
+            let face = hbox(4, &[&icon(ICON), &count]);
             face.set_halign(gtk::Align::Center);
-            face.append(&icon(ICON));
-            face.append(&count);
             button.set_child(Some(&face));
             button.set_css_classes(&["flat", "image-button"]);
             button.set_focus_on_click(false);
@@ -217,16 +217,6 @@ impl Comments {
             this.upgrade().inspect(|this| this.retry()).is_some().into()
         });
         comments
-    }
-
-    /// Returns the widget that contains both the pages and the comments panel.
-    pub fn widget(&self) -> &adw::Flap {
-        &self.flap
-    }
-
-    /// The button that shows the panel.
-    pub fn button(&self) -> &gtk::ToggleButton {
-        &self.button
     }
 
     /// Connects to a server with the given user name. Discards the previous account's drafts.
@@ -291,13 +281,11 @@ impl Comments {
 
     /// Records that the document or the selection has changed.
     pub fn mark_changed(self: &Rc<Self>) {
-        let this = Rc::downgrade(self);
-        let timer = glib::timeout_add_local_once(CALM, move || {
-            if let Some(this) = this.upgrade() {
-                this.calm.take();
-                this.draw();
-            }
+        let draw = weak::callback(self, |this| {
+            this.calm.take();
+            this.draw();
         });
+        let timer = glib::timeout_add_local_once(CALM, draw);
         self.calm.replace(Some(timer)).into_iter().for_each(glib::SourceId::remove);
     }
 
@@ -471,12 +459,8 @@ impl Comments {
         self.count.set_label(&count.to_string());
         self.count.set_visible(count > 0);
         self.count.set_css_classes(if marked.iter().any(|it| it.for_me) { &["accent"] } else { &[] });
-        self.button.set_tooltip_text(Some(&trn!(
-            "{count} open comment",
-            "{count} open comments",
-            count,
-            count
-        )));
+        let tooltip = trn!("{count} open comment", "{count} open comments", count, count);
+        self.button.set_tooltip_text(Some(&tooltip));
         if !self.flap.reveals_flap() {
             return;
         }
@@ -489,12 +473,8 @@ impl Comments {
             if is_active && role >= AccessRole::Comment {
                 self.drafts.open(&open.id, &thread, None);
             }
-            let composers = self
-                .drafts
-                .for_document(&open.id)
-                .into_iter()
-                .filter(|it| it.thread.id == thread.id)
-                .collect();
+            let mut composers = self.drafts.for_document(&open.id);
+            composers.retain(|it| it.thread.id == thread.id);
             Card { thread, place, is_waiting, is_active, role, composers }
         };
         self.list.update_buttons(role >= AccessRole::Comment, open.kind == DocumentKind::Text);

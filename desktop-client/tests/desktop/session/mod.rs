@@ -160,7 +160,7 @@ impl SessionClient {
 
     fn receive(&mut self) {
         let (batch, reported) = (self.session().take(), &mut self.reported);
-        reported.notices.extend(batch.notices.into_iter().map(|notice| notice.words));
+        reported.notices.extend(batch.notices);
         reported.unsaved.extend(batch.unsaved.iter().map(|(id, _)| id.to_string()));
         if let Some((_, kind)) = batch.created {
             reported.reopen_as = Some(kind);
@@ -180,7 +180,7 @@ impl SessionClient {
             reported.peers = peers.into_iter().map(|peer| peer.person.name).collect();
         }
         if let Some(notice) = news.closed {
-            reported.closed = Some(notice.words);
+            reported.closed = Some(notice);
         }
         if news.updates.is_empty() {
             return;
@@ -201,7 +201,7 @@ impl Drop for SessionClient {
         if std::thread::panicking() {
             eprintln!("{:?}, {:#?}", self.text.text().to_string(), self.reported);
         }
-        if let Some(session) = self.session.take() {
+        if let Some(mut session) = self.session.take() {
             session.close();
         }
     }

@@ -1,11 +1,12 @@
 //! Executes requests and publishes the replies.
 
+use std::time::Duration;
+
 use rustidocs_document::users::collaborator::Collaborator;
 use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
-use super::claim::claim;
-use super::request::{ControlMessage, ControlRequest, Op};
+use super::request::{ControlMessage, Op};
 use crate::auth::Claims;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery};
@@ -14,10 +15,13 @@ use crate::runtime::announce::publish;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
 
+/// How long a request stays claimed. The first service instance to claim it handles it.
+const CLAIM_TTL: Duration = Duration::from_secs(10);
+
 /// Executes a request and publishes the reply, provided that this instance is the first to claim the request.
 pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
     let service = replicas.service();
-    let (id, reply, outcome) = match message {
+    let (id, reply, op) = match message {
         ControlMessage::Nothing => return,
         ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
         ControlMessage::Deleted(document) => {
@@ -27,21 +31,12 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
             return;
         }
         ControlMessage::Links(change) => return service.auth.handle_permission_change(change),
-        ControlMessage::Invalid { id, reply, why } => {
-            if !try_claim(service, &id).await {
-                return;
-            }
-            (id, reply, Err(Problem::invalid(why)))
-        }
-        ControlMessage::Request(ControlRequest { id, reply, op }) => {
-            if !try_claim(service, &id).await {
-                return;
-            }
-            let outcome = execute(replicas, op).await;
-            (id, reply, outcome)
-        }
+        ControlMessage::Request { id, reply, op } => (id, reply, op.map_err(Problem::invalid)),
     };
-    let answer = match outcome {
+    if !try_claim(service, &id).await {
+        return;
+    }
+    let answer = match async { execute(replicas, op?).await }.await {
         Ok(value) => json!({ "id": id, "ok": value }),
         Err(Problem { message, code, pointer: None, .. }) => {
             json!({ "id": id, "error": message, "code": code })
@@ -54,7 +49,7 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
 }
 
 async fn try_claim(service: &Service, id: &str) -> bool {
-    match claim(&service.client, id).await {
+    match service.client.claim(&format!("docs:control:request:{id}"), CLAIM_TTL).await {
         Ok(ours) => ours,
         // While the cluster is out of memory, no service can claim the request, so all of them handle it.
         // Otherwise it would be impossible to delete documents in this state.

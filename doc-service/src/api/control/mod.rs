@@ -3,10 +3,8 @@
 //! # Layout
 //!
 //! - [`request`]: the messages.
-//! - [`claim`]: decides which service instance handles a request.
 //! - [`handler`]: executes requests and publishes the replies.
 
-pub mod claim;
 pub mod handler;
 pub mod request;
 

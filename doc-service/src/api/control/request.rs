@@ -9,17 +9,6 @@ use shared::limits::{CONTROL_NAME_BYTES_MAX, CONTROL_REQUEST_BYTES_MAX};
 use crate::replica::calls::call::Rendering;
 use crate::runtime::announce::PermissionChange;
 
-/// One request. CONTROL.md lists the fields of each `op`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ControlRequest {
-    /// Client-chosen id, echoed in the reply.
-    pub id: String,
-    /// The reply channel.
-    pub reply: Option<String>,
-    /// The operation.
-    pub op: Op,
-}
-
 /// Operations on documents.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase", deny_unknown_fields)]
@@ -124,16 +113,14 @@ pub enum Op {
 /// A message on the control channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ControlMessage {
-    /// A valid request.
-    Request(ControlRequest),
-    /// An invalid request that has an id, so an error can be returned.
-    Invalid {
-        /// The request id.
+    /// A request that has an id, so it can be answered.
+    Request {
+        /// Client-chosen id, echoed in the reply.
         id: String,
         /// The reply channel.
         reply: Option<String>,
-        /// The reason the request is invalid.
-        why: String,
+        /// The operation, or the reason it is invalid. CONTROL.md lists the fields of each `op`.
+        op: Result<Op, String>,
     },
     /// Another service instance deleted this document.
     Deleted(String),
@@ -182,10 +169,7 @@ impl ControlMessage {
             fields.retain(|name, _| name != "id" && name != "reply");
             Op::deserialize(Value::Object(fields))
         });
-        match op {
-            Ok(op) => ControlMessage::Request(ControlRequest { id, reply: outline.reply, op }),
-            Err(why) => ControlMessage::Invalid { id, reply: outline.reply, why: why.to_string() },
-        }
+        ControlMessage::Request { id, reply: outline.reply, op: op.map_err(|why| why.to_string()) }
     }
 }
 
@@ -200,7 +184,7 @@ mod tests {
         let op = Op::Rename { document: "notes".into(), title: "N".into() };
         assert_eq!(
             message,
-            ControlMessage::Request(ControlRequest { id: "r1".into(), reply: Some("me".into()), op })
+            ControlMessage::Request { id: "r1".into(), reply: Some("me".into()), op: Ok(op) }
         );
     }
 
@@ -213,7 +197,9 @@ mod tests {
             (r#"{"id":"r1","op":"list","workspce":"w"}"#, "workspce"),
         ] {
             match ControlMessage::read(bad.as_bytes()) {
-                ControlMessage::Invalid { id, why, .. } => assert!(id == "r1" && why.contains(word), "{why}"),
+                ControlMessage::Request { id, op: Err(why), .. } => {
+                    assert!(id == "r1" && why.contains(word), "{why}")
+                }
                 other => panic!("{bad}: {other:?}"),
             }
         }

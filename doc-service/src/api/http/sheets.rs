@@ -11,7 +11,6 @@ use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
 use super::caller::bearer_token;
 use super::documents::document_id;
-use super::query::Switch;
 use super::websocket::{accept, reject_socket};
 use super::{HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets;
@@ -28,7 +27,7 @@ pub struct TokenQuery {
     token: Option<String>,
     /// `pulse=1`: enables heartbeats.
     #[serde(default)]
-    pulse: Switch,
+    pulse: HeartbeatMode,
     /// A random number shared by all of a browser tab's connections.
     page: Option<u64>,
 }
@@ -59,10 +58,9 @@ pub async fn upgrade(
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
         let token = bearer_token(&headers).or(query.token.as_deref());
-        let pulse = HeartbeatMode::from_flag(query.pulse == Switch::On);
         match sockets::socket::authorize(replicas.service(), &incoming, token, id).await {
             Ok(authorization) => {
-                sheet::serve(socket, &incoming, replicas, authorization, pulse, query.page).await
+                sheet::serve(socket, &incoming, replicas, authorization, query.pulse, query.page).await
             }
             Err(reason) => sockets::socket::reject(socket, replicas.service(), &reason).await,
         }

@@ -49,7 +49,7 @@ pub struct JoinQuery {
     echo: Switch,
     /// `pulse=1`: enables heartbeats.
     #[serde(default)]
-    pulse: Switch,
+    pulse: HeartbeatMode,
     /// The access token. Passed in the query because browsers cannot set headers on WebSocket requests.
     token: Option<String>,
 }
@@ -87,7 +87,7 @@ pub async fn upgrade(
             saved: query.saved == Switch::On,
             access: query.access == Switch::On,
             echo: query.echo == Switch::On,
-            pulse: HeartbeatMode::from_flag(query.pulse == Switch::On),
+            pulse: query.pulse,
         };
         match Box::pin(authorize(&service, &incoming, token.or(query.token).as_deref(), id)).await {
             Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,

@@ -65,9 +65,9 @@ pub enum Output {
 /// State of one client's connection.
 #[derive(Debug)]
 pub struct ConnectionState {
-    permissions: Permissions,
+    pub(super) permissions: Permissions,
     /// The user, if identified by a token.
-    identity: Option<Identity>,
+    pub(super) identity: Option<Identity>,
     rate: RateLimiter,
     /// Earliest time for the next query.
     asks_after: Instant,
@@ -91,16 +91,6 @@ impl ConnectionState {
             reassured_at: now,
             is_told: false,
         }
-    }
-
-    /// Changes the client's permissions, effective from the next frame.
-    pub fn set_permissions(&mut self, permissions: Permissions) {
-        self.permissions = permissions;
-    }
-
-    /// Updates the user's identity after the client sends a new token.
-    pub fn set_identity(&mut self, identity: Option<Identity>) {
-        self.identity = identity;
     }
 
     /// Handles a binary frame: one message of the y-websocket protocol.
@@ -130,11 +120,6 @@ impl ConnectionState {
     /// Records that a room query completed, and how long it took.
     pub fn on_query_done(&mut self, took: Duration, now: Instant) {
         self.asks_after = now + took * QUESTION_PAUSE_FACTOR;
-    }
-
-    /// Handles a text frame.
-    pub fn on_text(&mut self, out: &mut impl FnMut(Output)) {
-        out(Output::Close(CloseReason::NotBinary));
     }
 
     /// Records the arrival of a ping, pong or partial message.

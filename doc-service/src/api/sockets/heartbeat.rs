@@ -10,20 +10,18 @@ use rustidocs_runtime::time::timeout;
 use shared::protocol::heartbeat::{EVERY, PART_BYTES_MAX, PULSE, split_into_fragments};
 
 /// Whether a client requested heartbeats.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
 pub enum HeartbeatMode {
     /// The client requested heartbeats with `?pulse=1`.
+    #[serde(rename = "1", alias = "true")]
     Wanted,
     /// The client only understands complete messages.
+    #[default]
+    #[serde(rename = "0", alias = "false")]
     Unwanted,
 }
 
 impl HeartbeatMode {
-    /// Creates the mode from the client's query flag.
-    pub fn from_flag(is_wanted: bool) -> HeartbeatMode {
-        if is_wanted { HeartbeatMode::Wanted } else { HeartbeatMode::Unwanted }
-    }
-
     /// Awaits `work`, sending heartbeats until it completes.
     pub async fn run_with_heartbeats<F: Future>(
         self,

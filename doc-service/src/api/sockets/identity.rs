@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use shared::protocol::awareness::{self, AwarenessEntry};
 
 use crate::auth::Identity;
@@ -18,14 +18,8 @@ use crate::auth::Identity;
 pub(super) fn apply_identity(update: &Bytes, identity: &Identity) -> Bytes {
     let Ok(reports) = awareness::decode(update) else { return update.clone() };
     let states: Vec<Cow<'_, str>> = reports.iter().map(|report| state(report, identity)).collect();
-    let with = |(report, state): (&AwarenessEntry<'_>, _)| AwarenessEntry {
-        client: report.client,
-        clock: report.clock,
-        state,
-    };
-    let corrected: Vec<AwarenessEntry<'_>> =
-        reports.iter().zip(states.iter().map(Cow::as_ref)).map(with).collect();
-    awareness::encode(&corrected).into()
+    let corrected = reports.iter().zip(&states).map(|(report, state)| AwarenessEntry { state, ..*report });
+    awareness::encode(&Vec::from_iter(corrected)).into()
 }
 
 fn state<'a>(report: &AwarenessEntry<'a>, identity: &Identity) -> Cow<'a, str> {
@@ -35,10 +29,7 @@ fn state<'a>(report: &AwarenessEntry<'a>, identity: &Identity) -> Cow<'a, str> {
     // Other clients might parse a state that we cannot. Keep only the identity.
     let mut state = serde_json::from_str(report.state).unwrap_or_else(|_| json!({}));
     let Value::Object(fields) = &mut state else { return Cow::Borrowed(report.state) };
-    let mut user = match fields.get("user") {
-        Some(Value::Object(user)) => user.clone(),
-        _ => Map::new(),
-    };
+    let mut user = fields.get("user").and_then(Value::as_object).cloned().unwrap_or_default();
     if let Some(name) = &identity.name {
         user.insert("name".to_owned(), json!(name));
     }

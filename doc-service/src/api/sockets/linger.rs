@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Sleep, sleep, timeout};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 use super::direct::SharedSocket;
 use super::incoming::{InboundLimiter, PermitState};
@@ -152,16 +152,9 @@ impl Drop for LingeringSocket {
 
 async fn linger(mut stream: TcpStream, incoming: Arc<InboundLimiter>) {
     let farewell = async {
-        let shut = std::future::poll_fn(|context| Pin::new(&mut stream).poll_shutdown(context)).await;
+        stream.shutdown().await?;
         let mut waste = vec![0; WASTE_BYTES];
-        while shut.is_ok() {
-            stream.readable().await?;
-            match stream.try_read(&mut waste) {
-                Ok(0) => break,
-                Err(error) if error.kind() != io::ErrorKind::WouldBlock => break,
-                _ => {}
-            }
-        }
+        while stream.read(&mut waste).await? > 0 {}
         io::Result::Ok(())
     };
     tokio::select! {

@@ -51,17 +51,9 @@ pub async fn serve(
         Ok(permit) => permit,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
-    let joined = pulse
-        .run_with_heartbeats(
-            &mut sink,
-            pin!(replicas.registry.add_viewer(
-                id,
-                authorization.permissions(),
-                authorization.claims().author()
-            )),
-        )
-        .await;
-    let viewer = match joined {
+    let joining =
+        replicas.registry.add_viewer(id, authorization.permissions(), authorization.claims().author());
+    let viewer = match pulse.run_with_heartbeats(&mut sink, pin!(joining)).await {
         Ok(viewer) => viewer,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
@@ -184,7 +176,6 @@ async fn write(
         let message = match pulse.run_with_heartbeats(sink, pin!(next)).await {
             Some(ViewWriterAction::Update(frame)) => Message::Text(frame.into()),
             Some(ViewWriterAction::Close(reason)) => return Some(reason),
-            Some(ViewWriterAction::Nothing) => continue,
             None => Message::Ping(Bytes::new()),
         };
         if pulse.write_chunked(sink, message).await.is_err() || sink.flush().await.is_err() {

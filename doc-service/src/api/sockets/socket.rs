@@ -24,7 +24,6 @@ use super::heartbeat::HeartbeatMode;
 use super::incoming::{self, InboundLimiter};
 use super::redactor::Redactor;
 use crate::auth::{AccessRole, Authorization};
-use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::{RoomQuery, RoomRequest};
 use crate::runtime::metrics::Metrics;
@@ -188,14 +187,14 @@ async fn read(
                 Some(Err(error)) => return read_error_reason(error, LONG_MESSAGE_BYTES_MAX),
                 Some(Ok(frame)) => {
                     let now = Instant::now();
-                    connection.set_permissions(authorization.permissions());
+                    connection.permissions = authorization.permissions();
                     match frame {
                         Message::Binary(frame) => {
                             service.metrics.received_bytes_total.inc_by(frame.len() as u64);
                             connection.on_binary(&frame, now, &mut |output| outputs.push(output));
                             _long_frame = if frame.len() > PIECE_BYTES { frame } else { Bytes::new() };
                         }
-                        Message::Text(_) => connection.on_text(&mut |output| outputs.push(output)),
+                        Message::Text(_) => return Some(CloseReason::NotBinary),
                         Message::Ping(carried) | Message::Pong(carried) => {
                             connection.record_activity(now);
                             incoming.mark_control_handled(carried.len());
@@ -216,11 +215,9 @@ async fn read(
                 false
             }
         };
-        match execute(outputs.drain(..), &mut connection, member, outbox, authorization).await {
-            Ok(()) => {}
-            Err(StopReason::Close(reason)) => return Some(reason),
-            // The room's final message is in the outbox, and the writer will send it.
-            Err(StopReason::RoomGone) => std::future::pending().await,
+        if let Err(reason) = execute(outputs.drain(..), &mut connection, member, outbox, authorization).await
+        {
+            return Some(reason);
         }
         // After a tick, a message may be only partly received.
         if is_message {
@@ -242,14 +239,6 @@ async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -
     }
 }
 
-/// Reasons to stop reading from a client.
-pub(super) enum StopReason {
-    /// The room has shut down.
-    RoomGone,
-    /// The client's connection must be closed.
-    Close(CloseReason),
-}
-
 /// Performs the actions produced by a client's state machine.
 pub(super) async fn execute(
     outputs: impl Iterator<Item = Output>,
@@ -257,30 +246,25 @@ pub(super) async fn execute(
     member: &Membership,
     outbox: &Outbox,
     authorization: &Authorization,
-) -> Result<(), StopReason> {
-    let there = |is_there: bool| if is_there { Ok(()) } else { Err(StopReason::RoomGone) };
+) -> Result<(), CloseReason> {
     for output in outputs {
+        let mut is_open = true;
         match output {
-            Output::Room(request) => there(member.request(request).await)?,
+            Output::Room(request) => is_open = member.request(request).await,
             Output::Ask(question) => {
                 Box::pin(authorization.throttle()).await;
-                let took =
-                    Box::pin(query_room(member, question, outbox)).await.ok_or(StopReason::RoomGone)?;
-                connection.on_query_done(took, Instant::now());
+                let took = Box::pin(query_room(member, question, outbox)).await;
+                is_open = took.inspect(|took| connection.on_query_done(*took, Instant::now())).is_some();
             }
-            Output::Cut { update, is_answer } => {
-                let cut = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
-                let refused = |error: task::JoinError| CloseReason::Refused(error.to_string());
-                for request in cut.map_err(refused).and_then(|cut| cut).map_err(StopReason::Close)? {
-                    there(member.request_and_wait(request).await)?;
-                }
-            }
-            Output::Send(message) => {
-                outbox.push(&[message]);
-            }
+            Output::Cut { update, is_answer } => is_open = member.send_in_chunks(update, is_answer).await?,
+            Output::Send(message) => _ = outbox.push(&[message]),
             Output::Ping => outbox.ping(),
             Output::Wait(time) => sleep(time).await,
-            Output::Close(reason) => return Err(StopReason::Close(reason)),
+            Output::Close(reason) => return Err(reason),
+        }
+        if !is_open {
+            // The room's final message is in the outbox, and the writer will send it.
+            std::future::pending::<()>().await;
         }
     }
     Ok(())
@@ -395,11 +379,7 @@ pub async fn close_gracefully(
     let frame = CloseFrame { code: reason.code(), reason: reason.message().into() };
     let farewell = async {
         if sink.send(Message::Close(Some(frame))).await.is_ok() {
-            while let Some(Ok(frame)) = stream.next().await {
-                if matches!(frame, Message::Close(_)) {
-                    break;
-                }
-            }
+            while !matches!(stream.next().await, None | Some(Err(_) | Ok(Message::Close(_)))) {}
         }
     };
     let _ = timeout(CLOSE_DEADLINE, farewell).await;

@@ -111,14 +111,10 @@ fn check_limits() -> Finding {
 }
 
 fn check_disk(data: &Path) -> Finding {
+    let advice = "Point --data at the service's data directory.";
     let (free, all) = match disk_bytes(data) {
         Ok(bytes) => bytes,
-        Err(why) => {
-            return Fault(
-                format!("{}: {why}", data.display()),
-                "Point --data at the service's data directory.",
-            );
-        }
+        Err(why) => return Fault(format!("{}: {why}", data.display()), advice),
     };
     let fact = format!("{:.1} of {:.1} GB free", free as f64 / 1e9, all as f64 / 1e9);
     if free < DISK_FREE_MIN {

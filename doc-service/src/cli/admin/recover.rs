@@ -195,7 +195,7 @@ async fn wait_until_serving(config: &ClientConfig) {
 /// Adds every remaining document to its workspace's list, which may have been lost. Prints the ids of listed
 /// documents that were lost.
 async fn repair_document_lists(client: &Client, lost_slots: &SlotSet) -> Result<(), Failure> {
-    let (catalog, keys) = (Catalog::new(client.clone()), client.scan("doc:{*}:meta").all().await?);
+    let (catalog, keys) = (Catalog::new(client.clone()), client.scan("doc:{*}:meta").await?);
     let ids: Vec<DocumentId> = keys.iter().filter_map(|key| DocumentId::from_meta_key(key)).collect();
     let is_lost = |id: &DocumentId| lost_slots.contains(Slot::for_key(id.meta_key().as_bytes()));
     let mut workspaces = BTreeSet::from([DEFAULT_WORKSPACE.to_owned()]);

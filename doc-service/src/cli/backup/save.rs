@@ -151,7 +151,7 @@ async fn save_objects(
     let Some(marked_ms) = archive.faults.record("the object store", store.check_marker().await) else {
         return Ok(());
     };
-    let read_inventory = async || match store.inventory() {
+    let read_inventory = async || match &store.inventory {
         Some(inventory) => inventory.written_since(marked_ms).await,
         None => Ok(Vec::new()),
     };
@@ -227,7 +227,7 @@ async fn all_documents(service: &Service, faults: &mut ErrorCount) -> Result<BTr
         Ok(digests) => digests,
         Err(why) => {
             println!("Reading all documents, because the cluster cannot report what has changed: {why}");
-            let keys = service.client.scan("doc:{*}*").all().await;
+            let keys = service.client.scan("doc:{*}*").await;
             let keys = faults.record("all documents outside the default workspace", keys);
             let id =
                 |key| Some(str::from_utf8(key).ok()?.strip_prefix("doc:{")?.split_once('}')?.0.to_owned());

@@ -193,19 +193,18 @@ pub struct Problem {
 }
 
 /// The reason why a request failed, as problem details (RFC 9457).
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ProblemDetails {
     /// A machine-readable error code.
     code: &'static str,
     /// The passages that could not be merged.
-    #[serde(skip_serializing_if = "Option::is_none")]
     conflicts: Option<Vec<TextConflict>>,
     /// A human-readable message.
     detail: String,
     /// Same as `detail`. Used by the desktop and web apps.
     error: String,
     /// JSON pointer (RFC 6901) to the invalid part of the request.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pointer: Option<String>,
     /// The HTTP status.
     status: u16,

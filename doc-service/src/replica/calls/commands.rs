@@ -6,10 +6,12 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde::de::value::MapDeserializer;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use shared::limits::PROGRAM_COMMANDS_MAX;
 
 use super::Problem;
+use super::schemas::{CommandResult, CommandResults};
+use super::scratch::PendingEdit;
 
 /// Fields that select the operation. Removing them always changes the error, so they are tried last.
 const TAGS: [&str; 2] = ["what", "do"];
@@ -17,8 +19,12 @@ const TAGS: [&str; 2] = ["what", "do"];
 /// Maximum number of fields to check when locating an error. Every valid command has fewer fields than this.
 const FIELDS_MAX: usize = 16;
 
-/// Splits a request into its commands, each with its JSON pointer.
-pub(super) fn split_commands(request: Value) -> Result<Vec<(String, Value)>, Problem> {
+/// Runs a list of commands in order and returns their results. Errors point to the command that failed.
+pub(super) fn run_all<C: Serialize + DeserializeOwned>(
+    request: Value,
+    pending: &mut PendingEdit,
+    mut run: impl FnMut(C, &mut PendingEdit) -> Result<CommandResult, Problem>,
+) -> Result<Value, Problem> {
     let (prefix, list) = match request {
         Value::Object(mut fields) if fields.len() == 1 => ("/commands", fields.remove("commands")),
         other => ("", Some(other)),
@@ -31,7 +37,11 @@ pub(super) fn split_commands(request: Value) -> Result<Vec<(String, Value)>, Pro
             "a request can contain at most {PROGRAM_COMMANDS_MAX} commands"
         )));
     }
-    Ok(list.into_iter().enumerate().map(|(at, command)| (format!("{prefix}/{at}"), command)).collect())
+    let results = list.into_iter().enumerate().map(|(at, command)| {
+        let result = pending.check_deadline().and_then(|()| run(read(&command)?, pending));
+        result.map_err(|problem| problem.with_pointer(&format!("{prefix}/{at}")))
+    });
+    Ok(json!(CommandResults { results: results.collect::<Result<_, _>>()? }))
 }
 
 /// Adds the fields of a request body to the part of a command that its URL determines.

@@ -11,6 +11,7 @@ use rustidocs_editor::comments::{
     CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter, Thread,
     ThreadList, ThreadState, ThreadUpdate, find_mentions,
 };
+use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::now_ms;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -25,7 +26,7 @@ use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
-use crate::store::comments::{Comments, Threads, random_id, space_used_by};
+use crate::store::comments::{Comments, Threads, space_used_by};
 use crate::store::webhooks::{EventType, Subject};
 
 /// A document's comments, accessed by a user whose role has been checked.

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{PROGRAM_SESSIONS_MAX, PROGRAM_WAITING_MAX};
@@ -80,12 +81,7 @@ impl Worker {
     async fn run(mut self, mut calls: mpsc::Receiver<QueuedCall>) {
         let mut ticks = self.registry.service.beat.interval(TICK);
         loop {
-            let events = async {
-                match &mut self.writer {
-                    Some((writer, _)) => writer.connection.receive().await,
-                    None => std::future::pending().await,
-                }
-            };
+            let events = or_pending(self.writer.as_ref().map(|(writer, _)| writer.connection.receive()));
             // Poll the room first, so a write sees every edit that was relayed before it.
             tokio::select! {
                 biased;

@@ -103,13 +103,7 @@ fn encode_receipt(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
 /// Claims a revision for a conditional write. Returns false if another service has already claimed it for a
 /// write that has not reached this service yet.
 pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
-    let claim = Command::new("SET")
-        .key(id.revision_key(revision))
-        .arg("claimed")
-        .arg("NX")
-        .arg("PX")
-        .int(CLAIM.as_millis() as i64);
-    Ok(!client.call(claim).await?.is_null())
+    client.claim(&id.revision_key(revision), CLAIM).await
 }
 
 /// Releases the claim for a write that changed nothing. If this fails, the claim eventually expires.

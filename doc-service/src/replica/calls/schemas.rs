@@ -56,46 +56,35 @@ pub struct RangeValues {
 }
 
 /// The outcome of one command.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Default, Serialize, ToSchema)]
 pub struct CommandResult {
     /// The cells written, or the resulting selection.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<String>,
     /// The ids of the records that were written or deleted, in the order of the request.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ids: Option<Vec<String>>,
     /// The number of records that an upsert added.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub added: Option<usize>,
     /// The name of a new sheet.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
     /// The copied cells.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     /// Number of text matches the command applied to.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub places: Option<usize>,
     /// Number of duplicate rows that were removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<usize>,
     /// True if undo skipped content that other users have since edited.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub partial: Option<bool>,
     /// True if an entered value is not in its cell's dropdown list.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub unlisted: Option<bool>,
     /// Address of the first total whose range was extended to include the new values.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub extended: Option<String>,
     /// Number of cells cleared by a merge.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub emptied: Option<usize>,
     /// Number of cells in which text was replaced.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced: Option<usize>,
     /// Number of hidden cells that also match.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub hidden: Option<usize>,
 }
 
@@ -107,12 +96,11 @@ pub struct CommandResults {
 }
 
 /// The result of replacing the content.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ReplaceResult {
     /// True if the text was merged with other edits. The response then has no `ETag`: read the text again.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub merged: Option<bool>,
     /// Spreadsheet content that could not be imported.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub not_kept: Option<Losses>,
 }

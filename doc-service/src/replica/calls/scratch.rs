@@ -3,6 +3,7 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use rustidocs_document::text::TextDocument;
 use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::users::presence::SheetCursor;
 use rustidocs_document::{ApplyOutcome, Document, DocumentKind, DocumentOptions, UpdateValidationError};
@@ -43,7 +44,8 @@ impl Scratch {
         let client = rng::random_u64() & NUMBER_MAX;
         match options.kind {
             DocumentKind::Text => {
-                ScratchText::load(options, client, state).map(|text| Scratch::Text(text.into()))
+                let document = TextDocument::from_document(Document::load(options, client, state)?)?;
+                Ok(Scratch::Text(ScratchText { document }.into()))
             }
             DocumentKind::Sheet => {
                 ScratchWorkbook::load(client, state).map(|sheet| Scratch::Workbook(sheet.into()))

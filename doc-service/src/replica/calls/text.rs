@@ -5,15 +5,15 @@ use rustidocs_document::history::restore::restore_update;
 use rustidocs_document::rich::{Placement, RichTextNode, RootChoice};
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
-use rustidocs_document::{Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
+use rustidocs_document::{READ_ONLY_CLIENT, TextDocument};
 use rustidocs_editor::text::{apply_to_text, check_plain_text};
 use rustidocs_files::Format;
 use rustidocs_runtime::rng;
 use serde_json::{Value, json};
 use shared::protocol::StateVector;
-use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
+use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
-use super::schemas::{CommandResult, CommandResults, ReplaceResult};
+use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::room::save::changes::{Hunk, hunks};
@@ -26,31 +26,12 @@ pub(super) struct ScratchText {
 }
 
 impl ScratchText {
-    pub(super) fn load(
-        options: DocumentOptions,
-        client: ClientId,
-        state: &[u8],
-    ) -> Result<ScratchText, UpdateValidationError> {
-        let document = TextDocument::from_document(Document::load(options, client, state)?)
-            .map_err(|_| UpdateValidationError::Engine)?;
-        Ok(ScratchText { document })
-    }
-
     pub(super) fn run(&mut self, request: Value, pending: &mut PendingEdit) -> Result<Value, Problem> {
-        let mut results = Vec::new();
-        for (pointer, command) in commands::split_commands(request)? {
-            results
-                .push(self.run_command(&command, pending).map_err(|problem| problem.with_pointer(&pointer))?);
-        }
-        Ok(json!(CommandResults { results }))
-    }
-
-    fn run_command(&mut self, json: &Value, pending: &mut PendingEdit) -> Result<CommandResult, Problem> {
-        pending.check_deadline()?;
-        let command = commands::read(json)?;
-        let outcome = apply_to_text(&mut self.document, command)?;
-        pending.add(outcome.updates)?;
-        Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
+        commands::run_all(request, pending, |command, pending| {
+            let outcome = apply_to_text(&mut self.document, command)?;
+            pending.add(outcome.updates)?;
+            Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
+        })
     }
 
     /// Applies the changes between `base`, which defaults to the current text, and `written`.

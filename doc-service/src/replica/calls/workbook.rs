@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::schemas::{CommandResult, CommandResults, ReplaceResult};
+use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::store::export::{COMPUTE_DEADLINE, ExportError};
@@ -67,16 +67,9 @@ impl ScratchWorkbook {
         request: Value,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
-        let mut results = Vec::new();
         // Undo only reverts commands from the same request.
         self.document.remove_author(user.id);
-        for (pointer, command) in commands::split_commands(request)? {
-            let result = pending
-                .check_deadline()
-                .and_then(|()| self.run_command(user, commands::read(&command)?, pending));
-            results.push(result.map_err(|problem| problem.with_pointer(&pointer))?);
-        }
-        Ok(json!(CommandResults { results }))
+        commands::run_all(request, pending, |command, pending| self.run_command(user, command, pending))
     }
 
     /// Replaces the whole workbook with an xlsx file, or one sheet's values with CSV or TSV.

@@ -24,37 +24,31 @@ pub struct Event {
 }
 
 /// An event's payload.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub enum EventPayload {
     /// The full content. Replaces the client's state.
     Content {
         /// The content of a text document.
-        #[serde(skip_serializing_if = "Option::is_none")]
         text: Option<String>,
         /// The root types that are maps or arrays, by name.
-        #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<Object>)]
         data: Option<Value>,
         /// The workbook's sheet names, in order.
-        #[serde(skip_serializing_if = "Option::is_none")]
         sheets: Option<Vec<String>>,
         /// The workbook's values, by sheet and address.
-        #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<BTreeMap<String, BTreeMap<String, CellValue>>>)]
         cells: Option<BTreeMap<String, Cells>>,
     },
     /// A content change.
     Change {
         /// Text operations from the start of the document, counted in Unicode characters.
-        #[serde(skip_serializing_if = "Option::is_none")]
         delta: Option<Vec<Delta>>,
         /// The changes to `data`, as a JSON Patch (RFC 6902).
-        #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<Vec<Object>>)]
         patch: Option<Vec<Value>>,
         /// New workbook values, by sheet and address. A cleared cell is `null`.
-        #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<BTreeMap<String, BTreeMap<String, CellValue>>>)]
         cells: Option<BTreeMap<String, Cells>>,
     },

@@ -172,7 +172,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn events_include_their_author_unless_the_feed_is_lagging() {
-        let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::new()));
+        let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::default()));
         feed.subscribe(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {
             feed.push(

@@ -20,12 +20,7 @@ pub(super) struct RecentEvents {
 
 impl RecentEvents {
     pub(super) fn new() -> RecentEvents {
-        RecentEvents {
-            prefix: format!("{:016x}-", rng::random_u64()),
-            count: 0,
-            events: VecDeque::new(),
-            bytes: 0,
-        }
+        RecentEvents { prefix: rng::random_id() + "-", count: 0, events: VecDeque::new(), bytes: 0 }
     }
 
     /// Returns the last event's id, which identifies the current content.

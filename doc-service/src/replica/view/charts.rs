@@ -12,6 +12,7 @@ use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
 
 /// A chart on the active sheet.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ChartDescriptor {
@@ -34,7 +35,6 @@ pub struct ChartDescriptor {
     /// Width and height, in pixels.
     pub size: [u32; 2],
     /// Two corners of the data range. Omitted if the range was deleted.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<[[usize; 2]; 2]>,
     /// Number of rendered series.
     pub series: usize,
@@ -43,10 +43,8 @@ pub struct ChartDescriptor {
     /// The colors of the rendered series or slices, in the light theme.
     pub swatches: Vec<Swatch>,
     /// The SVG image. Omitted if unchanged.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub svg: Option<String>,
     /// An error code that explains why the chart could not be rendered.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<&'static str>,
 }
 

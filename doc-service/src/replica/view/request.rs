@@ -54,7 +54,7 @@ pub enum ViewRequest {
     Select { sheet: String, range: RangeRef },
     /// Moves to the edge of a block of cells. The reply is `select`.
     Jump {
-        way: ArrowDirection,
+        way: Direction,
         #[serde(default)]
         extend: bool,
     },
@@ -103,18 +103,6 @@ pub enum TableQuery {
     #[serde(other)]
     #[cfg_attr(test, ts(skip))]
     Other,
-}
-
-/// Direction of an arrow key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "lowercase")]
-#[expect(missing_docs, reason = "the names are self-explanatory")]
-pub enum ArrowDirection {
-    Up,
-    Down,
-    Left,
-    Right,
 }
 
 /// Reason for rejecting a request. Nothing was changed.
@@ -193,17 +181,5 @@ impl RequestError {
 impl From<EditError> for RequestError {
     fn from(error: EditError) -> RequestError {
         RequestError::Refused(error.into())
-    }
-}
-
-impl ArrowDirection {
-    /// The direction in the sheet.
-    pub fn direction(self) -> Direction {
-        match self {
-            ArrowDirection::Up => Direction::Up,
-            ArrowDirection::Down => Direction::Down,
-            ArrowDirection::Left => Direction::Left,
-            ArrowDirection::Right => Direction::Right,
-        }
     }
 }

@@ -8,6 +8,7 @@ use serde::Serialize;
 use shared::limits::SHEET_SHOWN_MERGED_MAX;
 
 /// A visible cell. The cell is blank if `text` is omitted.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct CellView {
@@ -18,7 +19,6 @@ pub struct CellView {
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub text: String,
     /// The cell's input text, if different from `text`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub typed: Option<String>,
     /// True if `typed` was omitted because it is too long. In that case, the content is only available
     /// through `select`.
@@ -35,7 +35,6 @@ pub struct CellView {
     pub number: bool,
     /// The decimal separator of an unformatted number. Only unformatted numbers can be rounded to fit their
     /// cell.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<char>,
     /// True if the text is an error.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -58,10 +57,8 @@ pub struct CellView {
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub strike: bool,
     /// Text color, `#rrggbb`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
     /// Fill color, `#rrggbb`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub fill: Option<String>,
     /// `top` or `middle`.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -80,19 +77,14 @@ pub struct CellView {
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub borders: Borders,
     /// Font size relative to the default.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub scale: Option<f64>,
     /// Font families, in fallback order.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub font: Option<String>,
     /// Text indent, in pixels.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub indent: Option<f64>,
     /// The link target.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
     /// The data bar behind the text.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub bar: Option<DataBar>,
 }
 

@@ -9,29 +9,23 @@ use serde::Serialize;
 use super::view_update::CellView;
 
 /// The table-related part of a view update.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct TableUpdate {
     /// Ids of the frozen rows and columns. Sent along with the row and column sizes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub frozen: Option<[Vec<String>; 2]>,
     /// Row and column groups. Sent along with the row and column sizes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<[Vec<OutlineGroupView>; 2]>,
     /// The user's active filter, or `null`. Sent along with the row and column sizes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub filter: Option<Option<FilterView>>,
     /// The commands that restore the user's personal filters, if they changed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub own_filters: Option<Vec<Command>>,
     /// The reply to `columns`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub columns: Option<Columns>,
     /// The reply to `choices`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub choices: Option<FilterChoices>,
     /// The reply to `longest`: each column's position and cells.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub longest: Option<Vec<(usize, Vec<CellView>)>>,
 }
 

@@ -5,6 +5,7 @@
 //! registered.
 
 use dashmap::DashMap;
+use rustidocs_runtime::nonblocking::or_pending;
 use tokio::sync::oneshot;
 
 /// Connected tabs, keyed by a random id that each tab generates. A connection has at most one entry.
@@ -34,10 +35,7 @@ impl BrowserTabs {
 impl TabConnection<'_> {
     /// Waits until the tab has a newer connection.
     pub async fn replaced(&mut self) {
-        match &mut self.page {
-            Some((_, replaced)) => drop(replaced.await),
-            None => std::future::pending().await,
-        }
+        _ = or_pending(self.page.as_mut().map(|(_, replaced)| replaced)).await;
     }
 }
 

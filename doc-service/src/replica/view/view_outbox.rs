@@ -18,16 +18,13 @@ pub struct ViewOutbox {
 
 #[derive(Debug, Default)]
 struct Shared {
-    next: Mutex<ViewWriterAction>,
+    next: Mutex<Option<ViewWriterAction>>,
     changed: Notify,
 }
 
 /// The next action for a web client's writer.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ViewWriterAction {
-    /// Nothing to do.
-    #[default]
-    Nothing,
     /// Send this message.
     Update(String),
     /// Send the reason and close the connection.
@@ -42,26 +39,20 @@ impl ViewOutbox {
 
     /// Returns true if the slot can take another message.
     pub fn is_free(&self) -> bool {
-        *self.shared.next.lock() == ViewWriterAction::Nothing
+        self.shared.next.lock().is_none()
     }
 
     /// Puts a message into the empty slot.
     pub fn put(&self, view_update: String) {
-        let mut next = self.shared.next.lock();
-        if *next == ViewWriterAction::Nothing {
-            *next = ViewWriterAction::Update(view_update);
-        }
-        drop(next);
+        self.shared.next.lock().get_or_insert(ViewWriterAction::Update(view_update));
         self.shared.changed.notify_one();
     }
 
     /// Signals the writer to close the connection. The first reason wins.
     pub fn close(&self, reason: CloseReason) {
         let mut next = self.shared.next.lock();
-        if !matches!(*next, ViewWriterAction::Close(_)) {
-            *next = ViewWriterAction::Close(reason);
-        }
-        drop(next);
+        next.take_if(|it| matches!(it, ViewWriterAction::Update(_)));
+        next.get_or_insert(ViewWriterAction::Close(reason));
         self.shared.changed.notify_one();
     }
 
@@ -70,13 +61,9 @@ impl ViewOutbox {
         loop {
             let next = {
                 let mut next = self.shared.next.lock();
-                if let ViewWriterAction::Update(_) = *next {
-                    std::mem::take(&mut *next)
-                } else {
-                    next.clone()
-                }
+                next.take_if(|it| matches!(it, ViewWriterAction::Update(_))).or_else(|| next.clone())
             };
-            if next != ViewWriterAction::Nothing {
+            if let Some(next) = next {
                 self.taken.notify_one();
                 return next;
             }

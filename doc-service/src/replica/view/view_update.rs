@@ -230,6 +230,7 @@ pub struct AxisSizes {
 }
 
 /// Content of a cell.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ActiveCellContent {
@@ -242,10 +243,8 @@ pub struct ActiveCellContent {
     /// The input text that reproduces the content.
     pub text: String,
     /// The part of the cell's note that this user wrote.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
     /// The cell's dropdown list.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub choices: Option<ValidationView>,
 }
 

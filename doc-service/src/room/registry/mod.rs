@@ -10,6 +10,7 @@ mod snapshot_checks;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
 use rustidocs_runtime::task;
@@ -19,6 +20,7 @@ use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::auth::quota::QuotaPermit;
+use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::save::load::EncodedDocument;
 use crate::room::{self, Context, ParticipantId, RoomMessage, RoomQuery, RoomRequest};
 use crate::runtime::outbox::{CloseReason, Outbox};
@@ -33,10 +35,12 @@ const STOP_DEADLINE: Duration = Duration::from_secs(10);
 /// the document is reopened.
 const TRIES: usize = 5;
 
+type RoomInbox = mpsc::Sender<RoomMessage>;
+
 /// The open documents.
 #[derive(Debug)]
 pub struct RoomRegistry {
-    rooms: DashMap<DocumentId, mpsc::Sender<RoomMessage>>,
+    rooms: DashMap<DocumentId, RoomInbox>,
     context: Arc<Context>,
 }
 
@@ -44,7 +48,7 @@ pub struct RoomRegistry {
 #[derive(Debug)]
 pub struct Membership {
     id: ParticipantId,
-    room: mpsc::Sender<RoomMessage>,
+    room: RoomInbox,
 }
 
 impl Membership {
@@ -56,18 +60,23 @@ impl Membership {
     /// Queries the room and waits for the reply. Returns the processing time, or `None` if the room has
     /// closed.
     pub async fn query(&self, question: RoomQuery) -> Option<Duration> {
-        let (reply, took) = oneshot::channel();
-        self.room.send(RoomMessage::Ask(self.id, question, reply)).await.ok()?;
-        took.await.ok()
+        ask(&self.room, |reply| RoomMessage::Ask(self.id, question, reply)).await
     }
 
-    /// Sends one chunk of a large message, and waits until the room is ready for the next. Returns false if
-    /// the room has closed.
-    pub async fn request_and_wait(&self, request: RoomRequest) -> bool {
-        let (reply, reached) = oneshot::channel();
-        self.request(request).await
-            && self.room.send(RoomMessage::Reached(reply)).await.is_ok()
-            && reached.await.is_ok()
+    /// Sends a large edit or sync reply in chunks, waiting for the room to process each one so that they do
+    /// not pile up in memory. Returns false if the room has closed.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason to disconnect the client if the update is invalid.
+    pub async fn send_in_chunks(&self, update: Bytes, is_answer: bool) -> Result<bool, CloseReason> {
+        let chunks = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
+        for chunk in chunks.map_err(|panicked| CloseReason::Refused(panicked.to_string()))?? {
+            if !self.request(chunk).await || ask(&self.room, RoomMessage::Reached).await.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Leaves the room. The permit is released once another client is using the document, or when the
@@ -157,19 +166,14 @@ impl RoomRegistry {
     /// Saves and closes every room.
     pub async fn stop(&self) {
         let rooms: Vec<_> = self.rooms.iter().map(|room| room.clone()).collect();
-        let stops = rooms.into_iter().map(|room| async move {
-            let (reply, stopped) = oneshot::channel();
-            if room.send(RoomMessage::Stop(reply)).await.is_ok() {
-                let _ = stopped.await;
-            }
-        });
+        let stops = rooms.iter().map(|room| ask(room, RoomMessage::Stop));
         if timeout(STOP_DEADLINE, futures_util::future::join_all(stops)).await.is_err() {
             tracing::warn!("timed out before all snapshots were written");
         }
     }
 
     /// Removes a closing room. The next request reopens the document.
-    fn unregister(&self, id: &DocumentId, room: &mpsc::Sender<RoomMessage>) {
+    fn unregister(&self, id: &DocumentId, room: &RoomInbox) {
         self.rooms.remove_if(id, |_, known| known.same_channel(room));
     }
 
@@ -177,15 +181,10 @@ impl RoomRegistry {
         self: &Arc<Self>,
         id: &DocumentId,
         question: impl Fn(oneshot::Sender<T>) -> RoomMessage,
-    ) -> Result<(T, mpsc::Sender<RoomMessage>), CloseReason> {
+    ) -> Result<(T, RoomInbox), CloseReason> {
         for _ in 0..TRIES {
             let room = self.room(id)?;
-            let (reply, answer) = oneshot::channel();
-            let asked = async {
-                room.send(question(reply)).await.ok()?;
-                answer.await.ok()
-            };
-            match timeout(OPEN_DEADLINE, asked).await {
+            match timeout(OPEN_DEADLINE, ask(&room, &question)).await {
                 Ok(Some(answer)) => return Ok((answer, room)),
                 Ok(None) => self.unregister(id, &room),
                 Err(_) => break,
@@ -205,7 +204,7 @@ impl RoomRegistry {
         timeout(OPEN_DEADLINE, answer).await.ok()?.ok()
     }
 
-    fn room(self: &Arc<Self>, id: &DocumentId) -> Result<mpsc::Sender<RoomMessage>, CloseReason> {
+    fn room(self: &Arc<Self>, id: &DocumentId) -> Result<RoomInbox, CloseReason> {
         let is_full = self.rooms.len() >= ROOMS_MAX;
         match self.rooms.entry(id.clone()) {
             Entry::Occupied(room) => Ok(room.get().clone()),
@@ -222,4 +221,11 @@ impl RoomRegistry {
             }
         }
     }
+}
+
+/// Sends a message to a room and waits for the reply. Returns `None` if the room closes first.
+async fn ask<T>(room: &RoomInbox, message: impl FnOnce(oneshot::Sender<T>) -> RoomMessage) -> Option<T> {
+    let (reply, answer) = oneshot::channel();
+    room.send(message(reply)).await.ok()?;
+    answer.await.ok()
 }

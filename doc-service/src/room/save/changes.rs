@@ -1,6 +1,7 @@
 //! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
 //! are applied in reverse to the current snapshot to reconstruct the snapshot that a script originally read.
 
+use rustidocs_document::text::delta::common_affixes;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::{Duration, Instant, real_deadline};
 use serde::{Deserialize, Serialize};
@@ -148,15 +149,6 @@ fn replacement_hunk(at: usize, gone: &str, came: &str) -> Option<Hunk> {
     let (head, tail) = common_affixes(gone, came);
     let deleted = gone[head..gone.len() - tail].to_owned();
     (gone != came).then(|| Hunk { at: at + head, inserted: came.len() - head - tail, deleted })
-}
-
-/// Returns the lengths, in bytes, of the common prefix and suffix of two strings. The prefix and suffix never
-/// overlap.
-pub(super) fn common_affixes(one: &str, other: &str) -> (usize, usize) {
-    let head = one.floor_char_boundary(one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count());
-    let (one, other) = (&one[head..], &other[head..]);
-    let tail = one.bytes().rev().zip(other.bytes().rev()).take_while(|(a, b)| a == b).count();
-    (head, one.len() - one.ceil_char_boundary(one.len() - tail))
 }
 
 #[cfg(test)]

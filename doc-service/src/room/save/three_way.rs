@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use rustidocs_document::text::delta::common_affixes;
 use rustidocs_runtime::time::Instant;
 use serde::Serialize;
 use similar::DiffOp;
 use utoipa::ToSchema;
 
-use super::changes::{DIFF_BYTES_MAX, Hunk, common_affixes, diff, diff_deadline, hunks, hunks_until};
+use super::changes::{DIFF_BYTES_MAX, Hunk, diff, diff_deadline, hunks, hunks_until};
 
 /// The result of a merge.
 #[derive(Debug, Default)]

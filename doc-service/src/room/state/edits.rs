@@ -149,8 +149,11 @@ impl Room {
         if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
             self.in_flight.register_save_waiter(from, saves, author.applied_edits(), now);
         }
-        let author =
-            self.participants.get_mut(from).filter(|_| update != NOTHING).map(|it| it.authorship.encoded());
+        let author = self
+            .participants
+            .get_mut(from)
+            .filter(|_| update != NOTHING)
+            .map(|it| it.authorship.encoded.clone());
         out.publish.push(Publication { update, author: author.unwrap_or_default() });
     }
 

@@ -76,9 +76,9 @@ pub struct Publication {
 #[derive(Debug)]
 pub struct Room {
     pub(super) document: Document,
-    participants: Participants,
+    pub(super) participants: Participants,
     presence: RoomPresence,
-    in_flight: InFlightEdits,
+    pub(super) in_flight: InFlightEdits,
     metrics: Arc<Metrics>,
     opened_at: Instant,
     /// The stored document. `document` is empty until this is loaded.
@@ -88,7 +88,7 @@ pub struct Room {
     pub(super) unlogged: UnloggedUpdates,
     changed: bool,
     /// True if updates were dropped because too many were pending.
-    overflowed: bool,
+    pub(super) overflowed: bool,
     /// True if the room may be waiting for a client to send missing edits or respond to a liveness check.
     awaits_client: bool,
 }
@@ -177,7 +177,8 @@ impl Room {
         let id = self.participants.join(outbox, wants_saved);
         self.participants.send(id, &[self.sync_step_1()]);
         if !self.presence.is_empty() {
-            self.participants.send(id, &[encode_message(&Message::Awareness(&self.presence.encode_all()))]);
+            self.participants
+                .send(id, &[encode_message(&Message::Awareness(&self.presence.awareness.encode_all()))]);
         }
         Ok(id)
     }
@@ -231,7 +232,7 @@ impl Room {
             },
             RoomQuery::Echo(update) => self.discard_read_only_sync(from, &update, now),
             RoomQuery::WhoIsHere => {
-                let everybody = self.presence.encode_all();
+                let everybody = self.presence.awareness.encode_all();
                 self.participants.send(from, &[encode_message(&Message::Awareness(&everybody))]);
             }
         }
@@ -271,7 +272,7 @@ impl Room {
                 Ok(Message::Stateless { payload: text, .. }) if text.len() <= STATELESS_BYTES_MAX => {
                     stateless.push(payload.clone());
                 }
-                Ok(Message::QueryAwareness) => out.presence.push(self.presence.encode_all().into()),
+                Ok(Message::QueryAwareness) => out.presence.push(self.presence.awareness.encode_all().into()),
                 Ok(
                     Message::SyncStep1(_)
                     | Message::PermissionDenied(_)
@@ -284,7 +285,7 @@ impl Room {
         // Relay only each client's last caret position in a batch.
         let clients: Vec<ClientId> = changed_clients.into_iter().collect();
         let awareness = (!clients.is_empty()).then(|| Broadcast {
-            message: encode_message(&Message::Awareness(&self.presence.encode_clients(&clients))),
+            message: encode_message(&Message::Awareness(&self.presence.awareness.encode(&clients))),
             sender: self.presence.common_sender(&clients),
         });
         self.participants.broadcast(&relay, awareness.as_ref());
@@ -350,7 +351,7 @@ impl Room {
     /// Removes unresponsive clients, stops waiting for lost edits, and re-requests missing ones.
     pub fn tick(&mut self, now: Instant, out: &mut Effects) {
         let ms = self.elapsed_ms(now);
-        self.presence.remove_outdated(ms);
+        self.presence.awareness.expire(None, ms);
         let lost = self.in_flight.take_lost(now);
         self.participants.send_all(
             &lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>(),
@@ -406,22 +407,6 @@ impl Room {
     /// Returns true if the document has changed since the last call.
     pub fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
-    }
-
-    /// Returns true if the document is missing edits from the state and log. The flag is cleared when the
-    /// document is replaced.
-    pub fn has_overflowed(&self) -> bool {
-        self.overflowed
-    }
-
-    /// Returns the clients.
-    pub fn participants(&self) -> &Participants {
-        &self.participants
-    }
-
-    /// Returns the published edits that have not yet been echoed on the channel or saved.
-    pub fn in_flight(&self) -> &InFlightEdits {
-        &self.in_flight
     }
 
     fn announce(&mut self, from: ParticipantId, update: Bytes, now: Instant, out: &mut Effects) {

@@ -11,7 +11,7 @@ use crate::runtime::outbox::Extras;
 async fn author_receives_its_own_edit_and_cursor_only_on_request() {
     for (extras, is_echoed) in [(Extras::None, false), (Extras::Stateless, false), (Extras::Echo, true)] {
         let ((mut room, now), mut out) = (room(), Effects::default());
-        let (ana, ben) = (Outbox::with_extras(extras, Arc::default()), Outbox::new());
+        let (ana, ben) = (Outbox::with_extras(extras, Arc::default()), Outbox::default());
         let author = room.join(ana.clone(), false).unwrap();
         room.join(ben.clone(), false).unwrap();
         let edit = type_text(&Doc::with_client_id(1), "a");

@@ -68,7 +68,7 @@ pub(super) fn channel_message(update: &[u8]) -> Bytes {
 #[tokio::test]
 async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     let (mut room, now) = room();
-    let (ana, ben) = (Outbox::new(), Outbox::new());
+    let (ana, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(ana.clone(), false).unwrap();
     room.join(ben.clone(), false).unwrap();
     assert_eq!(messages(&ben).await.unwrap(), [encode_message(&Message::SyncStep1(&[0]))]);
@@ -91,7 +91,7 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
 #[tokio::test]
 async fn offline_edits_are_deduplicated_before_publishing() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     let author = room.join(outbox, true).unwrap();
     let doc = Doc::with_client_id(1);
     let (first, second) = (type_text(&doc, "known "), type_text(&doc, "new"));
@@ -114,7 +114,7 @@ async fn offline_edits_are_deduplicated_before_publishing() {
 #[tokio::test]
 async fn save_ack_is_sent_only_to_the_author() {
     let (mut room, now) = room();
-    let (ana, ben) = (Outbox::new(), Outbox::new());
+    let (ana, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(ana.clone(), true).unwrap();
     room.join(ben.clone(), true).unwrap();
     for outbox in [&ana, &ben] {
@@ -122,7 +122,7 @@ async fn save_ack_is_sent_only_to_the_author() {
     }
     let doc = Doc::with_client_id(1);
     room.request(author, RoomRequest::Edit(type_text(&doc, "one")), now, &mut Effects::default());
-    let publication = room.in_flight().last_publication();
+    let publication = room.in_flight.last_publication();
     room.request(author, RoomRequest::Edit(type_text(&doc, "two")), now, &mut Effects::default());
     room.confirm_saved(publication, now);
     let vector: StateVector = [(1, 3)].into_iter().collect();
@@ -135,19 +135,19 @@ async fn save_ack_is_sent_only_to_the_author() {
 #[tokio::test]
 async fn read_only_client_is_warned_only_once() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     let reader = room.join(outbox.clone(), true).unwrap();
     messages(&outbox).await.unwrap();
     let edit = type_text(&Doc::with_client_id(1), "mine").update;
     let mut out = Effects::default();
     for _ in 0..2 {
         room.handle_query(reader, RoomQuery::Echo(edit.clone()), now, &mut out);
-        room.confirm_saved(room.in_flight().last_publication(), now);
+        room.confirm_saved(room.in_flight.last_publication(), now);
     }
     let told = encode_message(&Message::PermissionDenied("you do not have permission to edit this document"));
     assert_eq!(messages(&outbox).await.unwrap(), [told], "the edit should not be reported as saved");
     room.handle_query(reader, RoomQuery::Echo(Bytes::from_static(NOTHING)), now, &mut out);
-    room.confirm_saved(room.in_flight().last_publication(), now);
+    room.confirm_saved(room.in_flight.last_publication(), now);
     let saved = encode_message(&Message::Saved { vector: StateVector::new(), edits: 0 });
     assert_eq!(messages(&outbox).await.unwrap(), [saved], "the client should have no edits of its own");
     assert_eq!((out, text::plain_text(&room.document).unwrap().as_str()), (Effects::default(), ""));
@@ -156,7 +156,7 @@ async fn read_only_client_is_warned_only_once() {
 #[tokio::test]
 async fn malicious_edit_is_rejected_before_reaching_other_clients() {
     let (mut room, now) = room();
-    let (mallory, ana) = (Outbox::new(), Outbox::new());
+    let (mallory, ana) = (Outbox::default(), Outbox::default());
     let author = room.join(mallory.clone(), false).unwrap();
     room.join(ana.clone(), false).unwrap();
     messages(&ana).await.unwrap();
@@ -178,13 +178,13 @@ async fn malicious_edit_is_rejected_before_reaching_other_clients() {
 #[tokio::test]
 async fn presence_is_sent_on_join_and_removed_on_leave() {
     let (mut room, now) = room();
-    let author = room.join(Outbox::new(), false).unwrap();
+    let author = room.join(Outbox::default(), false).unwrap();
     let update = Bytes::from_static(&[1, 5, 0, 2, b'{', b'}']);
     let mut out = Effects::default();
     room.request(author, RoomRequest::Presence(update.clone()), now, &mut out);
     assert_eq!(out.presence, std::slice::from_ref(&update));
     room.on_channel_messages(&[encode_message(&Message::Awareness(&update))], now, &mut out);
-    let newcomer = Outbox::new();
+    let newcomer = Outbox::default();
     room.join(newcomer.clone(), false).unwrap();
     assert_eq!(messages(&newcomer).await.unwrap()[1], encode_message(&Message::Awareness(&update)));
     let mut out = Effects::default();
@@ -196,7 +196,7 @@ async fn presence_is_sent_on_join_and_removed_on_leave() {
 async fn presence_moves_to_new_connection_after_old_connection_times_out() {
     let (mut room, now) = room();
     let said = |clock: u8| Bytes::copy_from_slice(&[1, 5, clock, 2, b'{', b'}']);
-    let (before, after) = (Outbox::new(), Outbox::new());
+    let (before, after) = (Outbox::default(), Outbox::default());
     let (old, new) = (room.join(before.clone(), false).unwrap(), room.join(after, false).unwrap());
     let mut out = Effects::default();
     room.request(old, RoomRequest::Presence(said(1)), now, &mut out);
@@ -207,7 +207,7 @@ async fn presence_moves_to_new_connection_after_old_connection_times_out() {
     assert_eq!(out.presence, [] as [Bytes; 0]);
     room.tick(now + Duration::from_secs(1), &mut out);
     assert_eq!(out.presence, [Bytes::from_static(&[1, 5, 1, 4, b'n', b'u', b'l', b'l']), said(3)]);
-    assert!(!room.participants().is_closed(old), "the client may be busy with a large document");
+    assert!(!room.participants.is_closed(old), "the client may be busy with a large document");
     let mut out = Effects::default();
     room.tick(now + Duration::from_secs(9), &mut out);
     assert_eq!(out, Effects::default(), "the message should be sent only once");
@@ -216,7 +216,7 @@ async fn presence_moves_to_new_connection_after_old_connection_times_out() {
 #[tokio::test]
 async fn caret_moves_are_coalesced_per_user() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     room.join(outbox.clone(), false).unwrap();
     messages(&outbox).await.unwrap();
     let moves: Vec<Bytes> =
@@ -228,7 +228,7 @@ async fn caret_moves_are_coalesced_per_user() {
 #[tokio::test]
 async fn missed_edits_are_read_from_the_log_and_relayed_exactly_once() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     room.join(outbox.clone(), false).unwrap();
     messages(&outbox).await.unwrap();
     let doc = Doc::with_client_id(1);
@@ -244,7 +244,7 @@ async fn missed_edits_are_read_from_the_log_and_relayed_exactly_once() {
 #[tokio::test]
 async fn local_edit_is_still_relayed_if_its_echo_is_lost() {
     let (mut room, now) = room();
-    let (ana, ben) = (Outbox::new(), Outbox::new());
+    let (ana, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(ana, false).unwrap();
     room.join(ben.clone(), false).unwrap();
     messages(&ben).await.unwrap();
@@ -271,7 +271,7 @@ async fn local_edit_is_still_relayed_if_its_echo_is_lost() {
 #[tokio::test]
 async fn clients_converge_despite_edit_id_collision() {
     let (mut room, now) = room();
-    let (ana, ben) = (Outbox::new(), Outbox::new());
+    let (ana, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(ana, false).unwrap();
     room.join(ben.clone(), false).unwrap();
     messages(&ben).await.unwrap();
@@ -299,7 +299,7 @@ async fn clients_converge_despite_edit_id_collision() {
 #[tokio::test]
 async fn reload_delivers_edits_not_yet_relayed() {
     let (mut room, now) = room();
-    let (ana, ben) = (Outbox::new(), Outbox::new());
+    let (ana, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(ana, false).unwrap();
     room.join(ben.clone(), false).unwrap();
     let doc = Doc::with_client_id(1);
@@ -352,7 +352,7 @@ async fn edit_missing_from_the_log_is_detected_on_the_next_save() {
 #[tokio::test]
 async fn unloaded_room_serves_the_stored_state() {
     let ValidatedEdit { update, saves, .. } = type_text(&Doc::with_client_id(1), "stored");
-    let (ana, now) = (Outbox::new(), Instant::now());
+    let (ana, now) = (Outbox::default(), Instant::now());
     let mut room =
         Room::from_stored(DocumentKind::Text, &update, saves.clone(), size(0), Arc::default(), now);
     let reader = room.join(ana.clone(), false).unwrap();
@@ -376,7 +376,7 @@ async fn pending_log_entry_does_not_mark_document_as_changed() {
 #[tokio::test]
 async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let (mut room, now) = room();
-    let (mallory, ana) = (Outbox::new(), Outbox::new());
+    let (mallory, ana) = (Outbox::default(), Outbox::default());
     let author = room.join(mallory.clone(), false).unwrap();
     room.join(ana.clone(), false).unwrap();
     let doc = Doc::with_client_id(1);
@@ -409,12 +409,12 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
 #[tokio::test]
 async fn enforces_client_limit_and_document_size_limit() {
     let (mut room, now) = room_with_weight(WEIGHT_MAX);
-    let ana = Outbox::new();
+    let ana = Outbox::default();
     let author = room.join(ana.clone(), false).unwrap();
     for _ in 1..ROOM_CLIENTS_MAX {
-        room.join(Outbox::new(), false).unwrap();
+        room.join(Outbox::default(), false).unwrap();
     }
-    assert!(matches!(room.join(Outbox::new(), false), Err(CloseReason::Full(_))));
+    assert!(matches!(room.join(Outbox::default(), false), Err(CloseReason::Full(_))));
     let doc = Doc::with_client_id(1);
     for request in [RoomRequest::Edit(type_text(&doc, "a")), RoomRequest::Offline(type_text(&doc, "b"))] {
         let mut out = Effects::default();
@@ -425,7 +425,7 @@ async fn enforces_client_limit_and_document_size_limit() {
     // The document is measured again at a snapshot and turns out to be smaller. One client has also left.
     room.size.record_measurement(Size::default(), Size::default(), now);
     room.leave(author, now, &mut Effects::default());
-    let ben = room.join(Outbox::new(), false).unwrap();
+    let ben = room.join(Outbox::default(), false).unwrap();
     let mut out = Effects::default();
     room.request(ben, RoomRequest::Edit(type_text(&Doc::with_client_id(2), "c")), now, &mut out);
     assert_eq!(out.publish.len(), 1);
@@ -434,7 +434,7 @@ async fn enforces_client_limit_and_document_size_limit() {
 #[tokio::test]
 async fn second_large_edit_is_rejected_if_it_would_exceed_the_size_limit() {
     let (mut room, now) = room_with_weight(WEIGHT_MAX - 100_000);
-    let outboxes = [Outbox::new(), Outbox::new()];
+    let outboxes = [Outbox::default(), Outbox::default()];
     let [ana, ben] = outboxes.clone().map(|outbox| room.join(outbox, false).unwrap());
     let docs = [Doc::with_client_id(1), Doc::with_client_id(2)];
     let mut taken = |from, doc, weight_behind| {
@@ -453,9 +453,9 @@ async fn second_large_edit_is_rejected_if_it_would_exceed_the_size_limit() {
     // Two clients that were offline may resend the same edits.
     let offline = ValidatedEdit { weight_behind: 60_000, ..type_text(&Doc::with_client_id(3), "offline ") };
     for _ in 0..2 {
-        let from = room.join(Outbox::new(), false).unwrap();
+        let from = room.join(Outbox::default(), false).unwrap();
         room.request(from, RoomRequest::Offline(offline.clone()), now, &mut Effects::default());
-        assert!(!room.participants().is_closed(from));
+        assert!(!room.participants.is_closed(from));
     }
 }
 
@@ -467,7 +467,7 @@ async fn timed_out_presence_is_not_sent_to_new_clients() {
     let later = now + Duration::from_secs(29);
     room.on_channel_messages(&[presence(6)], later, &mut Effects::default());
     room.tick(later + Duration::from_secs(2), &mut Effects::default());
-    let newcomer = Outbox::new();
+    let newcomer = Outbox::default();
     room.join(newcomer.clone(), false).unwrap();
     assert_eq!(messages(&newcomer).await.unwrap()[1], presence(6));
 }
@@ -475,7 +475,7 @@ async fn timed_out_presence_is_not_sent_to_new_clients() {
 #[tokio::test]
 async fn missing_dependencies_are_requested_until_all_arrive() {
     let (mut room, now) = room();
-    let (outbox, ben) = (Outbox::new(), Outbox::new());
+    let (outbox, ben) = (Outbox::default(), Outbox::default());
     let author = room.join(outbox.clone(), false).unwrap();
     room.join(ben.clone(), false).unwrap();
     for outbox in [&outbox, &ben] {
@@ -519,12 +519,12 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
 #[tokio::test]
 async fn edits_after_a_gap_are_not_counted_as_saved() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     let author = room.join(outbox.clone(), true).unwrap();
     let doc = Doc::with_client_id(1);
     let mut ask = |request| {
         room.request(author, request, now, &mut Effects::default());
-        let publication = room.in_flight().last_publication();
+        let publication = room.in_flight.last_publication();
         room.confirm_saved(publication, now);
     };
     ask(RoomRequest::Edit(type_text(&doc, "one ")));
@@ -547,7 +547,7 @@ async fn edits_after_a_gap_are_not_counted_as_saved() {
 #[tokio::test]
 async fn pending_edit_is_not_relayed_until_applied() {
     let (mut room, now) = room();
-    let outbox = Outbox::new();
+    let outbox = Outbox::default();
     let author = room.join(outbox.clone(), false).unwrap();
     messages(&outbox).await.unwrap();
     let (ben, cleo) = (Doc::with_client_id(1), Doc::with_client_id(2));
@@ -581,11 +581,11 @@ async fn too_many_pending_updates_force_a_reload() {
         type_text(&doc, "lost ");
         let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| type_text(&doc, "x").update).collect();
         room.read(&log(&waits), &mut Effects::default());
-        assert!(!room.has_overflowed());
+        assert!(!room.overflowed);
         match (is_heard, type_text(&doc, "more").update) {
             (true, more) => room.on_channel_messages(&[channel_message(&more)], now, &mut Effects::default()),
             (false, more) => room.read(&log(&[more]), &mut Effects::default()),
         }
-        assert_eq!((room.has_overflowed(), room.max_tick_delay()), (true, Some(TICK)));
+        assert_eq!((room.overflowed, room.max_tick_delay()), (true, Some(TICK)));
     }
 }

@@ -96,11 +96,6 @@ pub enum WriterAction {
 }
 
 impl Outbox {
-    /// Creates an empty outbox.
-    pub fn new() -> Outbox {
-        Outbox::default()
-    }
-
     /// Creates an empty outbox that uses the given counter of bytes received from the client.
     pub fn with_extras(extras: Extras, received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, extras, ..Shared::default() }) }
@@ -182,7 +177,9 @@ impl Outbox {
     /// Signals the writer to close the connection, and drops all queued messages. If this is called more than
     /// once, the first reason is used.
     pub fn close(&self, reason: CloseReason) {
-        self.shared.queue.lock().close(reason);
+        let mut queue = self.shared.queue.lock();
+        *queue = Queue { closed: queue.closed.take().or(Some(reason)), ..Queue::default() };
+        drop(queue);
         self.shared.filled.notify_one();
         self.shared.shut.notify_one();
     }
@@ -229,17 +226,6 @@ impl Outbox {
     }
 }
 
-impl Queue {
-    fn close(&mut self, reason: CloseReason) {
-        if self.closed.is_none() {
-            self.closed = Some(reason);
-            self.frames = VecDeque::new();
-            (self.bytes, self.direct) = (0, None);
-            self.presence = PendingAwareness::default();
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use shared::protocol::{Message, awareness};
@@ -248,7 +234,7 @@ mod tests {
 
     #[test]
     fn queued_messages_are_drained_together_in_order() {
-        let outbox = Outbox::new();
+        let outbox = Outbox::default();
         assert_eq!(outbox.take(), None);
         assert!(outbox.push(&["a".into(), "b".into()]) && outbox.push(&["c".into()]));
         outbox.ping();
@@ -262,7 +248,7 @@ mod tests {
 
     #[test]
     fn client_that_never_reads_is_disconnected() {
-        let outbox = Outbox::new();
+        let outbox = Outbox::default();
         let message = Bytes::from(vec![0; OUTBOX_BYTES_MAX / 4]);
         let pushed = (0..10).take_while(|_| outbox.push(std::slice::from_ref(&message))).count();
         assert_eq!(pushed, 4, "the outbox should be full once it exceeds the limit");
@@ -272,7 +258,7 @@ mod tests {
 
     #[test]
     fn client_that_reads_fast_enough_stays_connected() {
-        let outbox = Outbox::new();
+        let outbox = Outbox::default();
         let message = Bytes::from(vec![0; 2 * OUTBOX_BYTES_MAX]);
         for _ in 0..3 {
             assert!(outbox.push(std::slice::from_ref(&message)), "a single large message should fit");
@@ -282,7 +268,7 @@ mod tests {
 
     #[test]
     fn caret_updates_do_not_fill_the_outbox_for_slow_clients() {
-        let outbox = Outbox::new();
+        let outbox = Outbox::default();
         let picture = "x".repeat(100_000);
         let message = |clock| {
             let report = awareness::AwarenessEntry { client: 5, clock, state: &picture };
@@ -303,7 +289,7 @@ mod tests {
 
     #[test]
     fn direct_writes_never_overtake_queued_messages() {
-        let (outbox, socket) = (Outbox::new(), Arc::new(Mutex::new(Vec::<Bytes>::new())));
+        let (outbox, socket) = (Outbox::default(), Arc::new(Mutex::new(Vec::<Bytes>::new())));
         outbox.allow_direct_writes(socket.clone());
         assert!(outbox.try_send(&["first".into()]));
         outbox.push(&["queued".into()]);
@@ -318,7 +304,7 @@ mod tests {
 
     #[test]
     fn first_close_reason_wins() {
-        let outbox = Outbox::new();
+        let outbox = Outbox::default();
         outbox.close(CloseReason::GoingAway);
         outbox.close(CloseReason::TooSlow);
         assert!(!outbox.push(&["a".into()]));

@@ -259,13 +259,8 @@ impl Catalog {
         if !self.client.call(Command::new("GET").key(UPGRADED_KEY)).await?.is_null() {
             return Ok(());
         }
-        for id in self
-            .client
-            .scan("doc:{*}:meta")
-            .all()
-            .await?
-            .iter()
-            .filter_map(|it| DocumentId::from_meta_key(it))
+        for id in
+            self.client.scan("doc:{*}:meta").await?.iter().filter_map(|it| DocumentId::from_meta_key(it))
         {
             let version = Command::new("HGET").key(id.meta_key()).arg("sharing_version");
             let mut commands = Vec::new();

@@ -52,7 +52,7 @@ impl HistoryStore {
         // Without a marker, only the cluster can tell a new store from an empty mount point.
         self.store.set_unconfirmed(found.is_none() && known.is_err());
         known?;
-        let id = found.clone().unwrap_or_else(|| format!("{:016x}", rng::random_u64()));
+        let id = found.clone().unwrap_or_else(rng::random_id);
         if found.is_none() {
             self.store.put(&format!("{MARKERS}/{id}"), Bytes::new()).await?;
         }

@@ -68,13 +68,13 @@ mod tests {
     async fn lists_images_and_trash_entries_until_they_are_deleted() {
         let temporary = TestDir::new("inventory");
         let node = TestNode::start_redis(temporary.path(), &[]);
-        let store = Store::open(&StoreAddress::Folder(temporary.path().join("objects"))).unwrap();
-        let store = store.with_inventory_in(&Client::connect_url(&node.url()).await.unwrap());
+        let mut store = Store::open(&StoreAddress::Folder(temporary.path().join("objects"))).unwrap();
+        store.inventory = Some(Inventory(Client::connect_url(&node.url()).await.unwrap()));
         for name in ["documents/a/picture-1.png", "documents/a/1-2", "trash/1-a", "trash/2-b"] {
             store.put(name, name.into()).await.unwrap();
         }
         store.delete("trash/1-a").await.unwrap();
-        let listed = store.inventory().unwrap().written_since(0).await.unwrap();
+        let listed = store.inventory.as_ref().unwrap().written_since(0).await.unwrap();
         assert_eq!(listed, ["documents/a/picture-1.png", "trash/2-b"]);
     }
 }

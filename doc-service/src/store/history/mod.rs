@@ -63,8 +63,8 @@ pub struct HistoryStore {
 
 impl HistoryStore {
     /// Creates a history store with no pending uploads.
-    pub fn new(client: Client, store: Store) -> HistoryStore {
-        let store = store.with_inventory_in(&client);
+    pub fn new(client: Client, mut store: Store) -> HistoryStore {
+        store.inventory = Some(inventory::Inventory(client.clone()));
         let (uploads, has_uploads, waiting_bytes, rewritten_ms) = Default::default();
         HistoryStore { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
     }

@@ -54,7 +54,8 @@ pub struct Store {
     marker: Mutex<Option<String>>,
     /// True once the marker has been found in a bucket. Unlike a directory, a bucket cannot be unmounted.
     is_verified: AtomicBool,
-    inventory: Option<Inventory>,
+    /// The cluster's list of the objects that this store should hold.
+    pub(crate) inventory: Option<Inventory>,
     /// True if the last operation failed.
     is_away: AtomicBool,
     /// True while the store has no marker and the cluster cannot say whether it should have one.
@@ -130,16 +131,6 @@ impl Store {
         self
     }
 
-    /// Keeps an [`Inventory`] of this store in the cluster.
-    pub(super) fn with_inventory_in(self, client: &Client) -> Store {
-        Store { inventory: Some(Inventory(client.clone())), ..self }
-    }
-
-    /// The cluster's list of the objects that this store should hold.
-    pub fn inventory(&self) -> Option<&Inventory> {
-        self.inventory.as_ref()
-    }
-
     /// Makes all further operations fail unless the store contains the marker with this id.
     pub fn require_marker(&self, id: &str) {
         *self.marker.lock() = Some(format!("{MARKERS}/{id}"));
@@ -186,19 +177,18 @@ impl Store {
     ///
     /// Fails if the store is unavailable.
     pub async fn put(&self, name: &str, bytes: Bytes) -> Result<(), CatalogError> {
-        let packed = run_blocking(move || {
+        let packed = task::spawn_blocking(move || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes).and_then(|()| encoder.finish())
         });
-        let packed = Bytes::from(packed.await.map_err(CatalogError::corrupt)?);
+        let packed =
+            Bytes::from(packed.await.map_err(CatalogError::corrupt)?.map_err(CatalogError::corrupt)?);
         self.put_packed(name, packed.clone()).await?;
         if let Some(inventory) = &self.inventory {
             inventory.add(name).await;
         }
-        match &self.copies {
-            Some(copies) => copies.add(name, &packed).await,
-            None => Ok(()),
-        }
+        let Some(copies) = &self.copies else { return Ok(()) };
+        copies.add(name, &packed).await
     }
 
     pub(super) async fn put_packed(&self, name: &str, packed: Bytes) -> Result<(), CatalogError> {
@@ -212,14 +202,14 @@ impl Store {
     /// Fails if the store is unavailable or the object is corrupt.
     pub async fn get(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
         let Some(packed) = self.get_packed(name).await? else { return Ok(None) };
-        let unpacked = run_blocking(move || {
+        let unpacked = task::spawn_blocking(move || {
             let (mut bytes, mut decoder) =
                 (Vec::new(), GzDecoder::new(&packed[..]).take(HISTORY_READ_BYTES_MAX as u64));
             decoder.read_to_end(&mut bytes)?;
             if decoder.limit() > 0 { Ok(bytes) } else { Err(std::io::ErrorKind::FileTooLarge.into()) }
         });
-        let damaged = |why| CatalogError::Damaged(format!("object {name} is corrupt: {why}"));
-        Ok(Some(unpacked.await.map_err(damaged)?.into()))
+        let damaged = |why: std::io::Error| CatalogError::Damaged(format!("object {name} is corrupt: {why}"));
+        Ok(Some(unpacked.await.map_err(CatalogError::corrupt)?.map_err(damaged)?.into()))
     }
 
     pub(super) async fn get_packed(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
@@ -246,13 +236,8 @@ impl Store {
             let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
             while let Some(object) = with_deadline(found.try_next()).await? {
                 let time = object.last_modified.timestamp_micros() as u64;
-                names.extend(
-                    object
-                        .location
-                        .as_ref()
-                        .get(folder.len() + 1..)
-                        .map(|it| (it.to_owned(), object.size, time)),
-                );
+                let name = object.location.as_ref().get(folder.len() + 1..);
+                names.extend(name.map(|name| (name.to_owned(), object.size, time)));
             }
             names.sort_unstable();
             Ok(names)
@@ -317,10 +302,4 @@ pub(super) fn with_deadline<T>(
 /// Maps a not-found error to `None`.
 pub(super) fn ignore_not_found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
     if let Err(object_store::Error::NotFound { .. }) = result { Ok(None) } else { result.map(Some) }
-}
-
-async fn run_blocking<T: Send + 'static>(
-    work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
-) -> std::io::Result<T> {
-    task::spawn_blocking(work).await?
 }

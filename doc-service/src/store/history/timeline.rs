@@ -204,15 +204,10 @@ impl Timeline<'_> {
     }
 
     async fn read(&self, part: HistoryPart) -> Result<Bytes, CatalogError> {
-        match self.recent.get(&part) {
-            Some(bytes) => Ok(bytes.clone()),
-            None => self
-                .history
-                .store
-                .get(&format!("{}/{part}", self.folder))
-                .await?
-                .ok_or_else(missing_history_error),
+        if let Some(bytes) = self.recent.get(&part) {
+            return Ok(bytes.clone());
         }
+        self.history.store.get(&format!("{}/{part}", self.folder)).await?.ok_or_else(missing_history_error)
     }
 }
 

@@ -29,7 +29,7 @@ pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 
 /// Duration of a service's exclusive claim on an entry, in milliseconds. The claim only needs to cover one
 /// round trip.
-const CLAIM_MS: i64 = 5_000;
+const CLAIM_DURATION: Duration = Duration::from_millis(5_000);
 
 /// Time limit for checking whether a document was deleted.
 const LOOKUP_DEADLINE: Duration = Duration::from_secs(1);
@@ -42,15 +42,14 @@ const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 7
 const KEPT_S: i64 = 30 * 24 * 3_600;
 
 /// The `data` field of a webhook payload.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
     pub(super) id: String,
     kind: DocumentKind,
     pub(super) workspace: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) author: Option<Author>,
     /// The details of a comment event.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<serde_json::Value>,
 }
 
@@ -201,8 +200,7 @@ impl<'a> DeliveryQueue<'a> {
 
     /// Tries to claim an entry. If several services race for it, this returns true for only one of them.
     async fn claim(&self, name: &[u8]) -> Result<bool, ClientError> {
-        let claim = Command::new("SET").key(format!("{}:claim:{:x}", self.key, Sha1::digest(name)));
-        Ok(!self.client.call(claim.arg("claimed").arg("NX").arg("PX").int(CLAIM_MS)).await?.is_null())
+        self.client.claim(&format!("{}:claim:{:x}", self.key, Sha1::digest(name)), CLAIM_DURATION).await
     }
 
     async fn is_deleted(&self, subject: &Subject) -> bool {

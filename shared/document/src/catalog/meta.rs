@@ -15,7 +15,7 @@ pub const SCHEMA: u64 = 1;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Meta {
     /// The document id.
-    #[serde(serialize_with = "write_id", deserialize_with = "read_id")]
+    #[serde(with = "serde_with::As::<serde_with::DisplayFromStr>")]
     #[schema(value_type = String)]
     pub id: DocumentId,
     /// `text` or `sheet`.
@@ -88,14 +88,6 @@ pub enum MetaLookup {
 
 fn is_zero(number: &u64) -> bool {
     *number == 0
-}
-
-fn read_id<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<DocumentId, D::Error> {
-    String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-}
-
-fn write_id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(id.as_str())
 }
 
 impl Meta {

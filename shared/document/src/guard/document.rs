@@ -177,19 +177,14 @@ impl Document {
         update: &[u8],
         bounds: UpdateLimits,
     ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
-        let (decoded, applied) = self.admit_with_pending(update, bounds);
+        let mut decoded = Vec::new();
+        let applied = self.admit_with_pending(update, bounds, &mut decoded);
         if decoded.is_empty() {
             return Ok((applied?, None));
         }
         self.deletions.take();
-        let news = engine::apply_with_diff(&self.doc, decoded).map_err(|EnginePanic| {
-            self.broken = true;
-            UpdateValidationError::Engine
-        })?;
-        let news = news
-            .map(|news| self.unwrap_update(news))
-            .transpose()
-            .map_err(|EnginePanic| UpdateValidationError::Engine)?;
+        let news = engine::apply_with_diff(&self.doc, decoded).inspect_err(|_| self.broken = true)?;
+        let news = news.map(|news| self.unwrap_update(news)).transpose()?;
         Ok((applied?, news))
     }
 
@@ -222,16 +217,7 @@ impl Document {
     ) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         let mut decoded = Vec::new();
         self.admit_pending_after_edits(&mut decoded);
-        let results: Vec<_> = updates
-            .iter()
-            .map(|update| {
-                let applied = self.admit(update, &mut { bounds }, &mut decoded);
-                // Run this after each update, not once at the end, or updates that depend on pending ones
-                // would fill the queue.
-                self.admit_pending_if_unblocked(&applied, &mut decoded);
-                applied
-            })
-            .collect();
+        let results = updates.iter().map(|it| self.admit_with_pending(it, bounds, &mut decoded)).collect();
         match self.merge(decoded) {
             Ok(()) => results,
             Err(bad) => vec![Err(bad); updates.len()],
@@ -303,7 +289,7 @@ impl Document {
     /// Returns the number of blocks that are not part of the text in `content`, such as values and other
     /// applications' root types. If this is zero, the document consists only of that text.
     pub fn non_text_block_count(&self) -> usize {
-        self.structure.other_block_count()
+        self.structure.others
     }
 
     /// Returns a lower bound on the document's [`Weight`](crate::update::Weight) in bytes. The guard retains
@@ -434,7 +420,8 @@ impl Document {
         update: &[u8],
         bounds: UpdateLimits,
     ) -> Result<ApplyOutcome, UpdateValidationError> {
-        let (decoded, applied) = self.admit_with_pending(update, bounds);
+        let mut decoded = Vec::new();
+        let applied = self.admit_with_pending(update, bounds, &mut decoded);
         self.merge(decoded)?;
         applied
     }
@@ -445,23 +432,16 @@ impl Document {
         &mut self,
         update: &[u8],
         mut bounds: UpdateLimits,
-    ) -> (Vec<yrs::Update>, Result<ApplyOutcome, UpdateValidationError>) {
-        let mut decoded = Vec::new();
-        self.admit_pending_after_edits(&mut decoded);
-        let applied = self.admit(update, &mut bounds, &mut decoded);
-        self.admit_pending_if_unblocked(&applied, &mut decoded);
-        (decoded, applied)
-    }
-
-    /// Applies pending updates if the given result indicates that they may have been unblocked.
-    fn admit_pending_if_unblocked(
-        &mut self,
-        applied: &Result<ApplyOutcome, UpdateValidationError>,
         decoded: &mut Vec<yrs::Update>,
-    ) {
+    ) -> Result<ApplyOutcome, UpdateValidationError> {
+        self.admit_pending_after_edits(decoded);
+        let applied = self.admit(update, &mut bounds, decoded);
+        // Run this after each update, not once per batch, or updates that depend on pending ones would fill
+        // the queue.
         if matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_))) {
             self.admit_pending(decoded);
         }
+        applied
     }
 
     fn admit_pending_after_edits(&mut self, decoded: &mut Vec<yrs::Update>) {
@@ -477,7 +457,7 @@ impl Document {
         bounds: &mut UpdateLimits,
         decoded: &mut Vec<yrs::Update>,
     ) -> Result<ApplyOutcome, UpdateValidationError> {
-        self.ensure_usable().map_err(|_| UpdateValidationError::Engine)?;
+        self.ensure_usable()?;
         let walked = Update::parse(update, *bounds)?;
         let mut before = RollbackState::default();
         let own = self.structure.clock(self.client);
@@ -556,7 +536,7 @@ impl Document {
             return Ok(());
         }
         let has_deleted = engine::apply(&self.doc, decoded).inspect_err(|_| self.broken = true);
-        if has_deleted.map_err(|EnginePanic| UpdateValidationError::Engine)? {
+        if has_deleted? {
             self.deletions.take();
         }
         Ok(())

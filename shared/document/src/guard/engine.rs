@@ -13,6 +13,8 @@ use shared::protocol::state_vector::ClientId;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, OffsetKind, Options, ReadTxn, Transact, TransactionMut, Update};
 
+use crate::update::UpdateValidationError;
+
 /// Transaction origin for remote updates.
 pub(crate) const REMOTE: &str = "remote";
 /// Transaction origin for local edits.
@@ -22,6 +24,12 @@ pub const LOCAL: &str = "local";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the merge engine left the document in an invalid state")]
 pub struct EnginePanic;
+
+impl From<EnginePanic> for UpdateValidationError {
+    fn from(_: EnginePanic) -> UpdateValidationError {
+        UpdateValidationError::Engine
+    }
+}
 
 /// Creates an empty yrs document with the options shared by all peers.
 pub fn new_doc(client: ClientId) -> Doc {

@@ -93,7 +93,7 @@ pub(super) struct Structure {
     /// Hash of the list holding a text document's characters.
     text: u64,
     /// Number of blocks that contain something other than document text.
-    others: usize,
+    pub(super) others: usize,
     /// Number of blocks that are neither characters in `content` nor in a spreadsheet's maps.
     pub(super) extra_blocks: usize,
 }
@@ -141,11 +141,6 @@ impl Structure {
         };
         structure.text = structure.root_list(CONTENT, None).hash;
         structure
-    }
-
-    /// Returns the number of blocks other than document metadata and the text and formatting in `content`.
-    pub(super) fn other_block_count(&self) -> usize {
-        self.others
     }
 
     /// Returns the clock of a client's next edit.
@@ -219,11 +214,8 @@ impl Structure {
 
     fn missing_delete(&self, update: &Update<'_>) -> Option<Id> {
         let missing = |delete: &&crate::update::DeleteRange| delete.end() > self.clock(delete.id.client);
-        update
-            .deletes
-            .iter()
-            .find(missing)
-            .map(|delete| Id { client: delete.id.client, clock: delete.end() - 1 })
+        let delete = update.deletes.iter().find(missing)?;
+        Some(Id { client: delete.id.client, clock: delete.end() - 1 })
     }
 
     /// Records each client's blocks in order, making sure that a block's dependencies are recorded first.

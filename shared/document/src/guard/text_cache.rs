@@ -157,10 +157,8 @@ impl TextCache {
         let position = Some(structure.text_position(id)?);
         let next = self.chunks.partition_point(|chunk| structure.text_position(chunk.ids[0]) <= position);
         let chunk = next.saturating_sub(1);
-        Some((
-            chunk,
-            self.chunks.get(chunk)?.ids.partition_point(|id| structure.text_position(*id) < position),
-        ))
+        let ids = &self.chunks.get(chunk)?.ids;
+        Some((chunk, ids.partition_point(|id| structure.text_position(*id) < position)))
     }
 }
 

@@ -40,16 +40,12 @@ impl Authorship {
         for block in update.blocks.iter().filter(|block| block.kind != BlockKind::Skip) {
             // These blocks have no author, because every client creates them on demand.
             let is_nobodys = block.id.client >= FIRST_RESERVED_CLIENT;
-            self.inserted.assign_missing_origin(
-                block.id,
-                block.end(),
-                if is_nobodys { EditOrigin::Earlier } else { inserted },
-            );
+            let origin = if is_nobodys { EditOrigin::Earlier } else { inserted };
+            self.inserted.assign_missing_origin(block.id, block.end(), origin);
         }
-        update
-            .deletes
-            .iter()
-            .for_each(|delete| self.deleted.assign_missing_origin(delete.id, delete.end(), deleted));
+        for delete in &update.deletes {
+            self.deleted.assign_missing_origin(delete.id, delete.end(), deleted);
+        }
     }
 }
 

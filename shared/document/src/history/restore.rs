@@ -31,12 +31,8 @@ pub fn restore_update(
             while let Some(parent) = types.pop() {
                 let keys: BTreeSet<&str> = now.keys(parent).chain(old.keys(parent)).collect();
                 for key in keys.into_iter().map(Some).chain([None]) {
-                    types.extend(restore_list(
-                        &mut writer,
-                        now,
-                        old,
-                        ListPosition { parent, key, between: (None, None) },
-                    ));
+                    let list = ListPosition { parent, key, between: (None, None) };
+                    types.extend(restore_list(&mut writer, now, old, list));
                 }
             }
         })

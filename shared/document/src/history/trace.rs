@@ -70,10 +70,9 @@ impl<'a> Trace<'_, 'a> {
     pub fn segments(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
-        self.items
-            .all(parent, key)
-            .into_iter()
-            .for_each(|block| self.split_block(block, len_max, &mut pieces));
+        for block in self.items.all(parent, key) {
+            self.split_block(block, len_max, &mut pieces);
+        }
         // A key's last value wins.
         for lost in pieces.iter_mut().rev().skip(1).filter(|_| key.is_some()) {
             lost.removed.get_or_insert(EditOrigin::Unknown);

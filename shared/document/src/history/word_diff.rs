@@ -74,15 +74,10 @@ fn flush_word(runs: &mut Vec<DiffRun>, word: &mut Vec<DiffRun>) {
     if is_short && adder.or(remover).is_some() && word.iter().any(|run| run.change == DiffKind::Kept) {
         let without =
             |change| word.iter().filter(|run| run.change != change).map(|run| &run.text[..]).collect();
-        push(
-            runs,
+        *word = vec![
             DiffRun { text: without(DiffKind::Added), change: DiffKind::Removed, author: remover.or(adder) },
-        );
-        push(
-            runs,
             DiffRun { text: without(DiffKind::Removed), change: DiffKind::Added, author: adder.or(remover) },
-        );
-        word.clear();
+        ];
     }
     word.drain(..).for_each(|run| push(runs, run));
 }

@@ -65,17 +65,11 @@ pub(crate) fn write_update(
             .descendants()
             .all(|it| ["doc", "blockGroup", "blockContainer", "paragraph"].contains(&&*it.kind));
         let blocks = if content.kind == "doc" { content.children() } else { std::slice::from_ref(content) };
-        let first = document.next_id();
-        let mut writer = BlockWriter {
-            tree,
-            root: &root,
-            is_blank,
-            is_all: placement == Placement::All,
-            first,
-            out: UpdateWriter::new(first),
-        };
+        let (first, is_all) = (document.next_id(), placement == Placement::All);
+        let out = UpdateWriter::new(first);
+        let mut writer = BlockWriter { tree, root: &root, is_blank, is_all, first, out };
         match ends.map(|(view, ends)| (view, ends.map(|id| path_to(&root.shared, id)))) {
-            None => writer.write_top_level(blocks, placement == Placement::All),
+            None => writer.write_top_level(blocks, is_all),
             Some((view, [Some(path), Some(other)])) if path.len() > 1 && path[0].id == other[0].id => {
                 let replaces = matches!(placement, Placement::Instead(_));
                 // Unchanged words keep their formatting, authors and comments, if that is possible.
@@ -191,13 +185,8 @@ impl<'a> BlockWriter<'_, 'a> {
             at += 1;
         }
         let parent = self.parent(path[at + 1]);
-        let mut rest = self
-            .tree
-            .items
-            .all(parent, None)
-            .into_iter()
-            .map(|it| it.id)
-            .skip_while(|id| Some(*id) != nested.unwrap_or(path[at]).id);
+        let ids = self.tree.items.all(parent, None).into_iter().map(|it| it.id);
+        let mut rest = ids.skip_while(|id| Some(*id) != nested.unwrap_or(path[at]).id);
         encode::insert(&mut self.out, parent, (rest.next(), rest.next()), &types);
         path[at].id.filter(|_| replaces).inspect(|id| self.out.delete_range(*id, 1));
         Ok(())

@@ -161,10 +161,8 @@ fn items(content: Vec<RichTextNode>, are_tasks: bool) -> Vec<RichTextNode> {
             }
             blocks.insert(0, RichTextNode::new("paragraph", Vec::new()));
         }
-        items.push(
-            RichTextNode::new(if are_tasks { "taskItem" } else { "listItem" }, blocks)
-                .with_attr("checked", checked),
-        );
+        let kind = if are_tasks { "taskItem" } else { "listItem" };
+        items.push(RichTextNode::new(kind, blocks).with_attr("checked", checked));
     }
     items
 }

@@ -8,22 +8,20 @@ use super::{html, markdown, outline};
 /// A ProseMirror JSON node: a whole `doc`, a block, or a run of text.
 ///
 /// Allowed members are `type`, `attrs`, `content`, `marks` and `text`. Others are rejected.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RichTextNode {
     #[serde(rename = "type")]
     pub(super) kind: String,
     // Absent and empty members are distinct, because y-prosemirror writes both.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub(super) attrs: Option<Map<String, Value>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(no_recursion)]
     pub(super) content: Option<Vec<RichTextNode>>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Object>)]
     pub(super) marks: Vec<RichTextMark>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) text: Option<String>,
 }
 

@@ -18,30 +18,20 @@ pub enum Delta {
 /// Returns the operations that turn one text into another. Only the common prefix and suffix are retained.
 pub fn diff(old: &VisibleText, new: &str) -> Vec<Delta> {
     let old = old.to_string();
-    let head: usize =
-        old.chars().zip(new.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum();
-    let (old_rest, new_rest) = (&old[head..], &new[head..]);
-    let tail: usize = old_rest
-        .chars()
-        .rev()
-        .zip(new_rest.chars().rev())
-        .take_while(|(a, b)| a == b)
-        .map(|(a, _)| a.len_utf8())
-        .sum();
-    let deleted = old_rest[..old_rest.len() - tail].chars().count();
-    let inserted = &new_rest[..new_rest.len() - tail];
-    let mut steps = Vec::new();
-    if deleted > 0 || !inserted.is_empty() {
-        let kept = old[..head].chars().count();
-        if kept > 0 {
-            steps.push(Delta::Retain(kept));
-        }
-        if deleted > 0 {
-            steps.push(Delta::Delete(deleted));
-        }
-        if !inserted.is_empty() {
-            steps.push(Delta::Insert(inserted.to_owned()));
-        }
-    }
-    steps
+    let (head, tail) = common_affixes(&old, new);
+    let (deleted, inserted) = (&old[head..old.len() - tail], &new[head..new.len() - tail]);
+    let steps = [
+        (head > 0 && deleted != inserted).then(|| Delta::Retain(old[..head].chars().count())),
+        (!deleted.is_empty()).then(|| Delta::Delete(deleted.chars().count())),
+        (!inserted.is_empty()).then(|| Delta::Insert(inserted.to_owned())),
+    ];
+    steps.into_iter().flatten().collect()
+}
+
+/// Returns the lengths in bytes of the common prefix and suffix, which never overlap or split a character.
+pub fn common_affixes(one: &str, other: &str) -> (usize, usize) {
+    let head = one.floor_char_boundary(one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count());
+    let (one, other) = (&one[head..], &other[head..]);
+    let tail = one.bytes().rev().zip(other.bytes().rev()).take_while(|(a, b)| a == b).count();
+    (head, one.len() - one.ceil_char_boundary(one.len() - tail))
 }

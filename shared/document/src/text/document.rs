@@ -60,7 +60,7 @@ impl TextDocument {
     /// [`UpdateValidationError::Engine`] if it is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, UpdateValidationError> {
         let document = Document::load(DocumentKind::Text, client, snapshot)?;
-        TextDocument::from_document(document).map_err(|EnginePanic| UpdateValidationError::Engine)
+        Ok(TextDocument::from_document(document)?)
     }
 
     /// Wraps an existing document, which must be a text document.

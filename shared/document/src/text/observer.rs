@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use yrs::types::Delta as YDelta;
-use yrs::types::text::{Diff, YChange};
+use yrs::types::text::YChange;
 use yrs::{Any, Observable, Out, Text, TextRef};
 
 use super::delta::{self, Delta};
@@ -12,16 +12,8 @@ use super::visible::VisibleText;
 use super::{CONTENT, EMBED};
 use crate::guard::LOCAL;
 
-/// A delta operation in UTF-16 units.
-#[derive(Debug)]
-pub(super) enum Utf16Delta {
-    Retain(u32),
-    Insert(String),
-    Delete(u32),
-}
-
 /// Changes that did not come from local edits. Each change is a list of operations.
-pub(super) type Changes = Arc<Mutex<Vec<Vec<Utf16Delta>>>>;
+pub(super) type Changes = Arc<Mutex<Vec<Vec<YDelta<String>>>>>;
 
 /// Collects all text changes except local edits, which the caller made itself.
 pub(super) fn observe(content: &TextRef) -> Changes {
@@ -29,7 +21,7 @@ pub(super) fn observe(content: &TextRef) -> Changes {
     let sink = changes.clone();
     content.observe(CONTENT, move |txn, event| {
         if txn.origin().is_none_or(|origin| *origin != LOCAL.into()) {
-            sink.lock().push(event.delta(txn).iter().map(convert_delta).collect());
+            sink.lock().push(event.delta(txn).iter().map(|delta| delta.clone().map(to_text)).collect());
         }
     });
     changes
@@ -37,11 +29,7 @@ pub(super) fn observe(content: &TextRef) -> Changes {
 
 /// Returns the visible text, with each embed as one character.
 pub(super) fn visible_text<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> String {
-    let diffs = content.diff(txn, YChange::identity);
-    diffs.into_iter().fold(String::new(), |mut text, Diff { insert, .. }| {
-        push_text(&mut text, &insert);
-        text
-    })
+    content.diff(txn, YChange::identity).into_iter().map(|diff| to_text(diff.insert)).collect()
 }
 
 /// Applies the observed changes to the visible text, and returns them as deltas measured in Unicode scalars.
@@ -51,7 +39,7 @@ pub(super) fn visible_text<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> Strin
 /// diffed.
 pub(super) fn apply_observed(
     visible: &mut VisibleText,
-    changes: Vec<Vec<Utf16Delta>>,
+    changes: Vec<Vec<YDelta<String>>>,
     len_utf16: usize,
     letters: impl FnOnce() -> String,
 ) -> Vec<Delta> {
@@ -73,8 +61,7 @@ pub(super) fn apply_observed(
     all.pop().unwrap_or_default()
 }
 
-fn to_scalar_deltas(visible: &VisibleText, change: Vec<Utf16Delta>, splits: &mut bool) -> Vec<Delta> {
-    let mut steps = Vec::with_capacity(change.len());
+fn to_scalar_deltas(visible: &VisibleText, change: Vec<YDelta<String>>, splits: &mut bool) -> Vec<Delta> {
     // Current position in the text before the change.
     let (mut unit, mut scalar) = (0usize, 0usize);
     let mut forward = |units: u32| {
@@ -85,31 +72,14 @@ fn to_scalar_deltas(visible: &VisibleText, change: Vec<Utf16Delta>, splits: &mut
         scalar = next;
         passed
     };
-    for step in change {
-        steps.push(match step {
-            Utf16Delta::Retain(units) => Delta::Retain(forward(units)),
-            Utf16Delta::Delete(units) => Delta::Delete(forward(units)),
-            Utf16Delta::Insert(text) => Delta::Insert(text),
-        });
-    }
-    steps
+    let steps = change.into_iter().map(|step| match step {
+        YDelta::Retain(units, _) => Delta::Retain(forward(units)),
+        YDelta::Deleted(units) => Delta::Delete(forward(units)),
+        YDelta::Inserted(text, _) => Delta::Insert(text),
+    });
+    steps.collect()
 }
 
-fn convert_delta(delta: &YDelta) -> Utf16Delta {
-    match delta {
-        YDelta::Retain(units, _) => Utf16Delta::Retain(*units),
-        YDelta::Deleted(units) => Utf16Delta::Delete(*units),
-        YDelta::Inserted(value, _) => {
-            let mut text = String::new();
-            push_text(&mut text, value);
-            Utf16Delta::Insert(text)
-        }
-    }
-}
-
-fn push_text(text: &mut String, value: &Out) {
-    match value {
-        Out::Any(Any::String(letters)) => text.push_str(letters),
-        _ => text.push(EMBED),
-    }
+fn to_text(value: Out) -> String {
+    if let Out::Any(Any::String(letters)) = value { String::from(&*letters) } else { EMBED.into() }
 }

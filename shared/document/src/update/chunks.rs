@@ -272,7 +272,13 @@ impl Block {
             BlockKind::Item { right_origin, content, .. } => (right_origin, content == ItemContent::Text),
             BlockKind::Gc | BlockKind::Skip => (None, false),
         };
-        Block { id: block.id, bytes: block.byte_range(), content_at: block.content_at, right_origin, is_text }
+        Block {
+            id: block.id,
+            bytes: block.bytes.clone(),
+            content_at: block.content_at,
+            right_origin,
+            is_text,
+        }
     }
 }
 

@@ -76,12 +76,10 @@ pub(super) struct ContentInfo {
 impl ItemContent {
     /// Reads the content of an item.
     pub(super) fn read(reader: &mut Lib0Reader<'_>, info: u8) -> Result<ContentInfo, UpdateValidationError> {
-        let one = |content, is_exact| Ok(ContentInfo { content, len: 1, values: 0, is_exact });
+        let info_of = |content, len, values, is_exact| Ok(ContentInfo { content, len, values, is_exact });
+        let one = |content, is_exact| info_of(content, 1, 0, is_exact);
         match info & KIND {
-            DELETED => {
-                let len = reader.number_u32()?;
-                Ok(ContentInfo { content: ItemContent::Deleted, len, values: 0, is_exact: true })
-            }
+            DELETED => info_of(ItemContent::Deleted, reader.number_u32()?, 0, true),
             JSON => {
                 let len = reader.count(1)?;
                 for _ in 0..len {
@@ -90,21 +88,13 @@ impl ItemContent {
                         check_json(text)?;
                     }
                 }
-                Ok(ContentInfo {
-                    content: ItemContent::Values,
-                    len: length(len)?,
-                    values: len,
-                    is_exact: false,
-                })
+                info_of(ItemContent::Values, length(len)?, len, false)
             }
             BINARY => {
                 let is_exact = !reader.byte_string()?.starts_with(super::wrap::MARK);
                 one(ItemContent::Binary, is_exact)
             }
-            STRING => {
-                let len = utf16_len(reader.text()?)?;
-                Ok(ContentInfo { content: ItemContent::Text, len, values: 0, is_exact: true })
-            }
+            STRING => info_of(ItemContent::Text, utf16_len(reader.text()?)?, 0, true),
             EMBED => {
                 check_json(reader.text()?)?;
                 one(ItemContent::Embed, false)

@@ -185,7 +185,7 @@ impl Sections {
 impl Section {
     pub(super) fn push(&mut self, block: &UpdateBlock<'_>, update: &[u8]) {
         self.write_dropped();
-        self.bytes.extend_from_slice(&update[block.byte_range()]);
+        self.bytes.extend_from_slice(&update[block.bytes.clone()]);
         (self.count, self.end) = (self.count + 1, block.end());
     }
 

@@ -68,7 +68,7 @@ pub struct UpdateBlock<'a> {
     /// True if the block round-trips through the merge engine unchanged.
     pub(crate) is_exact: bool,
     /// The block's byte range in the update.
-    pub(super) bytes: Range<usize>,
+    pub(crate) bytes: Range<usize>,
     /// Byte offset of the block's content in the update.
     pub(crate) content_at: usize,
 }
@@ -77,11 +77,6 @@ impl UpdateBlock<'_> {
     /// Returns the clock after the last edit.
     pub fn end(&self) -> u32 {
         self.id.clock + self.len
-    }
-
-    /// Returns the block's byte range in the update.
-    pub(crate) fn byte_range(&self) -> Range<usize> {
-        self.bytes.clone()
     }
 
     /// Returns the edits that the block refers to: its neighbors or, if it has none, its parent.

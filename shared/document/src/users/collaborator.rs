@@ -17,6 +17,7 @@ const DEVICE_BYTES_MAX: usize = 64;
 pub const PLACEHOLDER_NAME: &str = "Administrator";
 
 /// A user as shown to other collaborators.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Collaborator {
     /// The name shown next to the caret.
@@ -24,10 +25,8 @@ pub struct Collaborator {
     /// `#rrggbb`.
     pub color: String,
     /// The account, as identified by the user's token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// A random id for the browser or computer. It distinguishes guests who have the same name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub device: Option<String>,
 }
 

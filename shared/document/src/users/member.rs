@@ -73,6 +73,7 @@ pub struct BudgetUsage {
 }
 
 /// A notification in a member's inbox.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct InboxItem {
     /// Item id. A later event of the same kind, user, subject and role replaces the item.
@@ -86,10 +87,8 @@ pub struct InboxItem {
     /// The document's title, or the folder's path.
     pub title: String,
     /// The document id. Absent for a folder.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub document: Option<String>,
     /// The role that was granted or requested.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<AccessRole>,
 }
 
@@ -144,6 +143,7 @@ pub enum MemberState {
 }
 
 /// An audit log entry.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuditEntry {
     /// Entry id. Ids increase over time.
@@ -158,12 +158,10 @@ pub struct AuditEntry {
     /// The request's source address. Behind a proxy, the forwarded address comes first.
     pub from: String,
     /// Document id.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub document: Option<String>,
     /// The document title or member name, plus further details.
     pub detail: String,
     /// If present, this entry stands for this many repeats of the action, and describes the last one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<u64>,
 }
 

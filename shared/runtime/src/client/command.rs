@@ -20,10 +20,10 @@ pub struct Command {
     /// The arguments as bulk strings, including the name.
     body: BytesMut,
     count: usize,
-    route: Route,
-    idempotent: bool,
+    pub(super) route: Route,
+    pub(super) idempotent: bool,
     /// How long the command can block on the server.
-    blocks: Duration,
+    pub(super) blocks: Duration,
 }
 
 /// The destination of a command.
@@ -42,16 +42,10 @@ pub(crate) enum Route {
 impl Command {
     /// Creates a command with this name. Pass a subcommand as the first argument.
     pub fn new(name: &str) -> Command {
-        let mut command = Command {
-            name: name.to_ascii_uppercase(),
-            body: BytesMut::with_capacity(128),
-            count: 0,
-            route: Route::Any,
-            idempotent: false,
-            blocks: Duration::ZERO,
-        };
-        command.idempotent = READS.binary_search(&command.name.as_str()).is_ok();
-        command.arg(name)
+        let (upper, body) = (name.to_ascii_uppercase(), BytesMut::with_capacity(128));
+        let idempotent = READS.binary_search(&upper.as_str()).is_ok();
+        Command { name: upper, body, count: 0, route: Route::Any, idempotent, blocks: Duration::ZERO }
+            .arg(name)
     }
 
     /// Adds a key. All of a command's keys must hash to the same slot.
@@ -111,18 +105,6 @@ impl Command {
     /// The command name in uppercase.
     pub fn name(&self) -> &str {
         &self.name
-    }
-
-    pub(crate) fn route(&self) -> &Route {
-        &self.route
-    }
-
-    pub(crate) fn is_idempotent(&self) -> bool {
-        self.idempotent
-    }
-
-    pub(crate) fn blocking_time(&self) -> Duration {
-        self.blocks
     }
 
     /// An upper bound on the encoded request size, in bytes.
@@ -216,16 +198,16 @@ mod tests {
     #[test]
     fn command_is_routed_by_its_keys() {
         let slot = Slot::for_key(b"{a}");
-        assert_eq!(Command::new("MGET").key("{a}1").key("{a}2").route(), &Route::Slot(slot));
-        assert_eq!(Command::new("MGET").key("a").key("b").route(), &Route::Cross);
-        assert_eq!(Command::new("PING").route(), &Route::Any);
+        assert_eq!(Command::new("MGET").key("{a}1").key("{a}2").route, Route::Slot(slot));
+        assert_eq!(Command::new("MGET").key("a").key("b").route, Route::Cross);
+        assert_eq!(Command::new("PING").route, Route::Any);
     }
 
     #[test]
     fn reads_are_idempotent_by_default() {
         assert!(READS.is_sorted());
-        assert!(Command::new("xrange").is_idempotent());
-        assert!(!Command::new("XADD").is_idempotent());
-        assert!(Command::new("XADD").idempotent().is_idempotent());
+        assert!(Command::new("xrange").idempotent);
+        assert!(!Command::new("XADD").idempotent);
+        assert!(Command::new("XADD").idempotent().idempotent);
     }
 }

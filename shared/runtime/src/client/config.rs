@@ -92,18 +92,11 @@ impl FromStr for ClientConfig {
             _ => return Err(ParseUrlError::Scheme(url.to_owned())),
         };
         let rest = whole.split(['/', '?', '#']).next().unwrap_or_default();
-        let (credentials, hosts) = match rest.rsplit_once('@') {
-            Some((credentials, hosts)) => (Some(credentials), hosts),
-            None => (None, rest),
-        };
+        let (credentials, hosts) = rest.rsplit_once('@').unwrap_or(("", rest));
         let seeds = hosts.split(',').map(parse_seed).collect::<Result<Vec<_>, _>>()?;
-        let mut config = ClientConfig { encryption, ..ClientConfig::new(seeds) };
-        if let Some(credentials) = credentials {
-            let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-            config.username = decode_optional(user)?;
-            config.password = decode_optional(password)?;
-        }
-        Ok(config)
+        let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
+        let (username, password) = (decode_optional(user)?, decode_optional(password)?);
+        Ok(ClientConfig { username, password, encryption, ..ClientConfig::new(seeds) })
     }
 }
 
@@ -122,23 +115,9 @@ fn decode_optional(text: &str) -> Result<Option<String>, ParseUrlError> {
 
 /// Percent-decodes a string.
 pub(super) fn decode_component(text: &str) -> Result<String, ParseUrlError> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let [byte, behind @ ..] = rest {
-        rest = match (byte, behind) {
-            (b'%', [high, low, behind @ ..]) => {
-                let digit = |byte: u8| char::from(byte).to_digit(16).ok_or(ParseUrlError::Encoding);
-                bytes.push((digit(*high)? << 4 | digit(*low)?) as u8);
-                behind
-            }
-            (b'%', _) => return Err(ParseUrlError::Encoding),
-            (byte, behind) => {
-                bytes.push(*byte);
-                behind
-            }
-        };
-    }
-    String::from_utf8(bytes).map_err(|_| ParseUrlError::Encoding)
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let decoded = percent_encoding::percent_decode_str(text).decode_utf8().ok().map(String::from);
+    decoded.filter(|_| text.split('%').skip(1).all(is_escape)).ok_or(ParseUrlError::Encoding)
 }
 
 #[cfg(test)]

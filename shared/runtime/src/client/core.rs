@@ -32,7 +32,6 @@ pub(crate) struct Core {
     pub(crate) nodes: Nodes,
     pub(crate) capabilities: CapabilityCache,
     rng: Mutex<Rng>,
-    refresh_wanted: Arc<Notify>,
 }
 
 /// A command or transaction to deliver.
@@ -49,9 +48,7 @@ pub(crate) struct Payload {
 /// How a payload's commands are grouped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PayloadKind {
-    /// One command.
-    One,
-    /// Several commands. If any is rejected, the payload counts as rejected.
+    /// One or more commands. If any is rejected, the payload counts as rejected.
     Series,
     /// A transaction: MULTI … EXEC.
     Transaction,
@@ -75,17 +72,6 @@ impl LaneSelector for Lane {
     }
 }
 
-/// A [`LaneSelector`] that always selects the same connection, and records which node each attempt used.
-pub(crate) struct RecordingLane(pub(crate) Lane);
-
-impl LaneSelector for RecordingLane {
-    type Guard = Address;
-
-    fn choose(&self, node: &Address) -> (Lane, Address) {
-        (self.0, node.clone())
-    }
-}
-
 /// Result of a successful delivery.
 #[derive(Debug)]
 pub(crate) struct DeliveryResult<P> {
@@ -93,6 +79,8 @@ pub(crate) struct DeliveryResult<P> {
     pub(crate) values: Vec<Value>,
     /// The guard from the successful attempt.
     pub(crate) guard: P,
+    /// The node that replied.
+    pub node: Address,
     /// Id of the connection that the payload was sent on.
     pub(crate) connection: u64,
 }
@@ -100,14 +88,8 @@ pub(crate) struct DeliveryResult<P> {
 impl Payload {
     /// Creates a single-command payload.
     pub(crate) fn command(command: &Command) -> Payload {
-        Payload {
-            bytes: command.to_request(),
-            replies: 1,
-            shape: PayloadKind::One,
-            route: command.route().clone(),
-            idempotent: command.is_idempotent(),
-            blocks: command.blocking_time(),
-        }
+        let payload = Payload::new(PayloadKind::Series, command.route.clone(), command.to_request(), 1);
+        Payload { idempotent: command.idempotent, blocks: command.blocks, ..payload }
     }
 
     /// Wraps these commands in MULTI and EXEC, sent as one batch to the slot's owner.
@@ -118,51 +100,31 @@ impl Payload {
         write::request(&mut out, &["MULTI"]);
         commands.iter().for_each(|command| command.write_to(&mut out));
         write::request(&mut out, &["EXEC"]);
-        let idempotent = commands.iter().all(Command::is_idempotent);
+        let idempotent = commands.iter().all(|command| command.idempotent);
         Payload { idempotent, ..Payload::encoded_transaction(route, out.freeze(), commands.len() + 2) }
     }
 
     /// Wraps an idempotent transaction that is already encoded, from MULTI to EXEC.
     pub(crate) fn encoded_transaction(route: Route, bytes: Bytes, replies: usize) -> Payload {
-        Payload {
-            bytes,
-            replies,
-            shape: PayloadKind::Transaction,
-            route,
-            idempotent: true,
-            blocks: Duration::ZERO,
-        }
+        Payload::new(PayloadKind::Transaction, route, bytes, replies)
+    }
+
+    fn new(shape: PayloadKind, route: Route, bytes: Bytes, replies: usize) -> Payload {
+        Payload { bytes, replies, shape, route, idempotent: true, blocks: Duration::ZERO }
     }
 
     /// Creates a payload of read-only commands, sent as one batch to the slot's owner.
     pub(crate) fn read_batch(route: Route, commands: &[Command]) -> Payload {
         let mut out = BytesMut::with_capacity(commands.iter().map(Command::request_bytes).sum());
         commands.iter().for_each(|command| command.write_to(&mut out));
-        Payload {
-            bytes: out.freeze(),
-            replies: commands.len(),
-            shape: PayloadKind::Series,
-            route,
-            idempotent: true,
-            blocks: Duration::ZERO,
-        }
+        Payload::new(PayloadKind::Series, route, out.freeze(), commands.len())
     }
 
     pub(crate) fn request(&self, asking: bool, timeout: Duration) -> LinkRequest {
-        let mut request = LinkRequest {
-            bytes: self.bytes.clone(),
-            replies: self.replies,
-            timeout: timeout + self.blocks,
-            only_on: None,
-        };
-        if asking {
-            let mut bytes = BytesMut::with_capacity(self.bytes.len() + 16);
-            write::request(&mut bytes, &["ASKING"]);
-            bytes.extend_from_slice(&self.bytes);
-            request.bytes = bytes.freeze();
-            request.replies += 1;
-        }
-        request
+        const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
+        let bytes = if asking { [ASKING, &self.bytes].concat().into() } else { self.bytes.clone() };
+        let replies = self.replies + usize::from(asking);
+        LinkRequest { bytes, replies, timeout: timeout + self.blocks, only_on: None }
     }
 }
 
@@ -177,7 +139,6 @@ impl Core {
             nodes: Nodes::new(Arc::clone(&config), Arc::clone(&refresh_wanted)),
             capabilities: CapabilityCache::default(),
             rng: Mutex::new(Rng::from_system()),
-            refresh_wanted: Arc::clone(&refresh_wanted),
             config,
         });
         task::spawn(topology::refresh_loop(
@@ -226,7 +187,7 @@ impl Core {
                     }
                     let refusal = match interpret_replies(reply.values, payload.shape, &node)? {
                         Outcome::Done(values) => {
-                            return Ok(DeliveryResult { values, guard, connection: reply.connection });
+                            return Ok(DeliveryResult { values, guard, node, connection: reply.connection });
                         }
                         Outcome::Refused(refusal) => refusal,
                     };
@@ -303,7 +264,7 @@ impl Core {
 impl Drop for Core {
     fn drop(&mut self) {
         // Wake the refresh task so that it detects the dropped core and exits.
-        self.refresh_wanted.notify_one();
+        self.topology.request_refresh();
     }
 }
 

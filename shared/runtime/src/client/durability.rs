@@ -76,7 +76,7 @@ impl Client {
     /// # Errors
     /// Fails if the shard's primary does not respond, cannot write to disk, or has an unsafe setting.
     pub async fn shard_guarantee(&self, shard: &Shard) -> Result<DurabilityGuarantee, ClientError> {
-        let (core, address) = (self.core(), shard.primary.clone());
+        let (core, address) = (&self.core, shard.primary.clone());
         let primary = core.capabilities.refresh(core, &address).await?;
         if let Some(setting) = primary.unsafe_setting.clone() {
             return Err(ClientError::Unsafe { address, setting });
@@ -94,7 +94,7 @@ impl Client {
     /// # Errors
     /// Fails if the key's owner does not respond, or a primary has an unsafe setting.
     pub async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
-        let core = self.core();
+        let core = &self.core;
         if let Some(owner) = self.slot_map().owner(shared::slot::Slot::for_key(key.as_bytes())) {
             // The owner may be down, in which case the write goes to the new primary.
             let asked = core.capabilities.refresh(core, owner);

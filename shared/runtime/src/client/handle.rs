@@ -1,6 +1,7 @@
 //! The client handle.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::command::{Command, Route};
 use super::config::ClientConfig;
@@ -21,10 +22,10 @@ use shared::slot::Slot;
 /// The client runs on the tokio runtime in which it was created.
 #[derive(Debug, Clone)]
 pub struct Client {
-    core: Arc<Core>,
+    pub(super) core: Arc<Core>,
     hub: Hub,
-    publishers: Arc<Publishers>,
-    watches: Arc<Watches>,
+    pub(super) publishers: Arc<Publishers>,
+    pub(super) watches: Arc<Watches>,
 }
 
 impl Client {
@@ -79,7 +80,7 @@ impl Client {
     /// [`ClientError::Deadline`] if no node executes the command in time, or [`ClientError::Unknown`] if the
     /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
-        let lane = if command.blocking_time().is_zero() { Lane::Calls } else { Lane::Blocking };
+        let lane = if command.blocks.is_zero() { Lane::Calls } else { Lane::Blocking };
         let delivered = self.core.deliver(&Payload::command(&command), &lane).await?;
         Ok(delivered.values.into_iter().next().unwrap_or(Value::Null))
     }
@@ -98,10 +99,7 @@ impl Client {
         commands: Vec<Command>,
     ) -> Result<Vec<Value>, ClientError> {
         let slot = Slot::for_key(key.as_ref());
-        let elsewhere = |command: &Command| {
-            !matches!(command.route(), Route::Any | Route::Slot(_))
-                || matches!(command.route(), Route::Slot(other) if *other != slot)
-        };
+        let elsewhere = |command: &Command| ![Route::Any, Route::Slot(slot)].contains(&command.route);
         if self.slot_map().is_cluster() && commands.iter().any(elsewhere) {
             return Err(ClientError::CrossSlot);
         }
@@ -145,6 +143,16 @@ impl Client {
         self.core.topology.map()
     }
 
+    /// Creates `key` for `duration` unless it exists. Of several concurrent callers, only one gets true.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Client::call`].
+    pub async fn claim(&self, key: &str, duration: Duration) -> Result<bool, ClientError> {
+        let set = Command::new("SET").key(key).arg("claimed").arg("NX").arg("PX");
+        Ok(!self.call(set.int(duration.as_millis() as i64)).await?.is_null())
+    }
+
     /// Refreshes the slot map immediately.
     ///
     /// # Errors
@@ -152,17 +160,5 @@ impl Client {
     /// If no node returns a slot map, returns the error from the last node tried.
     pub async fn refresh(&self) -> Result<(), ClientError> {
         topology::refresh(&self.core).await
-    }
-
-    pub(crate) fn core(&self) -> &Arc<Core> {
-        &self.core
-    }
-
-    pub(crate) fn watches(&self) -> &Watches {
-        &self.watches
-    }
-
-    pub(crate) fn publishers(&self) -> &Arc<Publishers> {
-        &self.publishers
     }
 }

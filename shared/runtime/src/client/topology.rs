@@ -56,26 +56,20 @@ impl Topology {
 
     /// Records a slot's owner as reported by a node.
     pub(crate) fn record_owner(&self, slot: Slot, owner: Address) {
-        {
-            let mut map = self.map.write();
-            if map.owner(slot) == Some(&owner) {
-                return;
-            }
+        let mut map = self.map.write();
+        if map.owner(slot) != Some(&owner) {
             Arc::make_mut(&mut map).set_owner(slot, owner);
+            self.version.send_modify(|version| *version += 1);
+            self.request_refresh();
         }
-        self.version.send_modify(|version| *version += 1);
-        self.request_refresh();
     }
 
     fn replace(&self, new: SlotMap) {
-        {
-            let mut map = self.map.write();
-            if **map == new {
-                return;
-            }
+        let mut map = self.map.write();
+        if **map != new {
             *map = Arc::new(new);
+            self.version.send_modify(|version| *version += 1);
         }
-        self.version.send_modify(|version| *version += 1);
     }
 }
 
@@ -136,32 +130,27 @@ enum TopologyReply {
 }
 
 async fn query_topology(core: &Core, node: &Address) -> Result<TopologyReply, ClientError> {
-    let (mut map, encrypted) = (None, core.config.encryption.is_some());
-    for (question, read) in QUESTIONS {
-        match send_query(core, node, Command::new("CLUSTER").arg(question)).await? {
-            // A standalone server replies that cluster support is disabled. A server that predates Redis
-            // Cluster does not recognize the command.
-            Value::Error(error) if error.detail().contains("cluster support disabled") => {
-                return query_role(core, node).await;
-            }
-            Value::Error(error) if error.detail().to_ascii_lowercase().starts_with("unknown command") => {
-                return query_role(core, node).await;
-            }
+    // A standalone server replies that cluster support is disabled. A server that predates Redis Cluster does
+    // not recognize the command.
+    let is_standalone = |why: &str| {
+        why.contains("cluster support disabled") || why.to_ascii_lowercase().starts_with("unknown command")
+    };
+    for question in ["SHARDS", "SLOTS"] {
+        let reply = send_query(core, node, Command::new("CLUSTER").arg(question)).await?;
+        let map = match (&reply, question) {
+            (Value::Error(error), _) if is_standalone(error.detail()) => return query_role(core, node).await,
             // Servers before Redis 7 lack `SHARDS`.
-            Value::Error(error) if error.code() == "ERR" && question == "SHARDS" => {}
-            Value::Error(error) => return Err(error.into()),
-            answer => {
-                map = Some(
-                    read(&answer, node, encrypted)
-                        .ok_or_else(|| ClientError::unexpected_reply(question, &answer))?,
-                );
-                break;
-            }
+            (Value::Error(error), "SHARDS") if error.code() == "ERR" => continue,
+            (Value::Error(error), _) => return Err(error.clone().into()),
+            (_, "SHARDS") => SlotMap::from_cluster_shards(&reply, node, core.config.encryption.is_some()),
+            _ => SlotMap::from_cluster_slots(&reply, node),
+        };
+        match map.ok_or_else(|| ClientError::unexpected_reply(question, &reply))? {
+            map if map.shards().is_empty() => break,
+            map => return Ok(TopologyReply::Map(map)),
         }
     }
-    map.filter(|map| !map.shards().is_empty())
-        .map(TopologyReply::Map)
-        .ok_or_else(|| ClientError::Unreachable(format!("{node} reports no assigned slots")))
+    Err(ClientError::Unreachable(format!("{node} reports no assigned slots")))
 }
 
 /// Checks whether a standalone server is the primary.
@@ -172,14 +161,6 @@ async fn query_role(core: &Core, node: &Address) -> Result<TopologyReply, Client
         None => TopologyReply::Map(SlotMap::standalone(node.clone())),
     })
 }
-
-type SlotMapParser = fn(&Value, &Address, bool) -> Option<SlotMap>;
-
-/// `CLUSTER` subcommands that return the slot map, in order of preference.
-const QUESTIONS: [(&str, SlotMapParser); 2] = [
-    ("SHARDS", SlotMap::from_cluster_shards),
-    ("SLOTS", |answer, asked, _| SlotMap::from_cluster_slots(answer, asked)),
-];
 
 async fn send_query(core: &Core, node: &Address, command: Command) -> Result<Value, ClientError> {
     let timeout = core.config.connect_deadline;

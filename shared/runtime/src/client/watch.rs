@@ -11,7 +11,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use super::address::Address;
 use super::command::{Command, Route};
 use super::connection::Failure;
-use super::core::{Core, Payload, RecordingLane};
+use super::core::{Core, Payload};
 use super::error::ClientError;
 use super::handle::Client;
 use super::nodes::Lane;
@@ -24,10 +24,7 @@ use shared::slot::Slot;
 const LANES: usize = 16;
 
 /// One lock per dedicated `WATCH` connection.
-#[derive(Debug, Default)]
-pub(crate) struct Watches {
-    turns: [Mutex<()>; LANES],
-}
+pub(crate) type Watches = [Mutex<()>; LANES];
 
 /// Result of a watched transaction.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,23 +53,20 @@ impl Client {
     ) -> Result<WatchOutcome, ClientError> {
         let slot = keys.first().map_or(Slot::for_key(b""), |key| Slot::for_key(key.as_ref()));
         let watch = keys.iter().fold(Command::new("WATCH"), |command, key| command.key(key));
-        if *watch.route() == Route::Cross {
+        if watch.route == Route::Cross {
             return Err(ClientError::CrossSlot);
         }
         let number = slot.index() % LANES;
-        let turn = self.watches().turns[number].lock().await;
+        let turn = self.watches[number].lock().await;
         let lane = Lane::Watch(number as u8);
         // A canceled earlier transaction may have left its watch behind. `UNWATCH` clears it.
         let series = Vec::from_iter([Command::new("UNWATCH"), watch].into_iter().chain(reads));
-        let read = self
-            .core()
-            .deliver(&Payload::read_batch(Route::Slot(slot), &series), &RecordingLane(lane))
-            .await?;
+        let read = self.core.deliver(&Payload::read_batch(Route::Slot(slot), &series), &lane).await?;
         let Some(commands) = decide(read.values.get(2..).unwrap_or_default()) else {
             return Ok(WatchOutcome::NotWanted);
         };
         let payload = Payload::transaction(Route::Slot(slot), &commands);
-        execute(self.core(), &read.guard, lane, read.connection, &payload, turn).await
+        execute(&self.core, &read.node, lane, read.connection, &payload, turn).await
     }
 }
 

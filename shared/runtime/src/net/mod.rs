@@ -3,7 +3,6 @@
 //! A connection starts as plaintext. [`TcpStream::with_client_tls`] and [`TcpStream::with_server_tls`]
 //! encrypt it.
 
-mod halves;
 mod listener;
 
 use std::future::poll_fn;
@@ -22,8 +21,6 @@ use super::time::timeout;
 use super::tls::{ClientTls, ServerTls, TlsStream};
 use shared::limits::TLS_REASON_MS_MAX;
 
-use self::halves::Half;
-pub use self::halves::{ReadHalf, WriteHalf};
 pub use self::listener::{DetachedStream, TcpListener, listen};
 pub use super::tcp::resolve;
 pub use tokio::io::Interest;
@@ -31,7 +28,11 @@ pub use tokio::io::Interest;
 /// First byte of every TLS handshake (RFC 8446, 5.1).
 const TLS_HANDSHAKE_RECORD: u8 = 22;
 
-type EncryptedStream = Mutex<TlsStream<tcp::TcpStream>>;
+/// The read half of a connection.
+pub type ReadHalf<'a> = tokio::io::ReadHalf<&'a mut TcpStream>;
+
+/// The write half of a connection.
+pub type WriteHalf<'a> = tokio::io::WriteHalf<&'a mut TcpStream>;
 
 /// A connection.
 #[derive(Debug)]
@@ -42,7 +43,7 @@ enum Transport {
     Plain(tcp::TcpStream),
     /// The lock is needed by methods that take `&self`. It is never contended, because only one task uses a
     /// connection.
-    Encrypted(Box<EncryptedStream>),
+    Encrypted(Box<Mutex<TlsStream<tcp::TcpStream>>>),
 }
 
 impl TcpStream {
@@ -263,27 +264,9 @@ impl TcpStream {
         self.ready(Interest::READABLE).await.map(drop)
     }
 
-    /// Waits until the socket is writable.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the runtime is shutting down. A broken connection may not surface until the next read or
-    /// write.
-    pub async fn writable(&self) -> io::Result<()> {
-        self.ready(Interest::WRITABLE).await.map(drop)
-    }
-
     /// Splits the connection into read and write halves, for use by a single task.
     pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
-        match &mut self.0 {
-            Transport::Plain(stream) => {
-                let (reader, writer) = stream.split();
-                (ReadHalf(Half::Plain(reader)), WriteHalf(Half::Plain(writer)))
-            }
-            Transport::Encrypted(stream) => {
-                (ReadHalf(Half::Encrypted(stream)), WriteHalf(Half::Encrypted(stream)))
-            }
-        }
+        tokio::io::split(self)
     }
 }
 

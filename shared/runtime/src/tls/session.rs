@@ -242,22 +242,16 @@ fn handle_state<D>(
     let UnbufferedStatus { mut discard, state } = status;
     let step = match state {
         Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
-        Ok(ConnectionState::ReadTraffic(mut traffic)) => {
-            let mut step = Ok(Progress::Busy);
-            while let Some(record) = traffic.next_record() {
-                match record {
-                    Ok(record) => {
-                        discard += record.discard;
-                        deliver(record.payload);
-                    }
-                    Err(error) => {
-                        step = Err(io::Error::new(io::ErrorKind::InvalidData, error));
-                        break;
-                    }
+        Ok(ConnectionState::ReadTraffic(mut traffic)) => loop {
+            match traffic.next_record() {
+                Some(Ok(record)) => {
+                    discard += record.discard;
+                    deliver(record.payload);
                 }
+                Some(Err(error)) => break Err(io::Error::new(io::ErrorKind::InvalidData, error)),
+                None => break Ok(Progress::Busy),
             }
-            step
-        }
+        },
         Ok(ConnectionState::EncodeTlsData(mut message)) => append(outgoing, 0, |room| {
             message.encode(room).map_err(|error| match error {
                 EncodeError::InsufficientSize(size) => Some(size.required_size),

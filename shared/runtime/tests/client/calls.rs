@@ -28,8 +28,8 @@ fn calls_are_routed_to_the_key_owner() {
         for n in 0..1_000 {
             assert_eq!(client.call(get(&format!("k{n}"))).await.unwrap().as_int(), Some(n));
         }
-        assert_eq!(client.dbsize().await.unwrap(), 1_000);
-        let mut keys = client.scan("k1*").all().await.unwrap();
+        assert_eq!(client.scan("*").await.unwrap().len(), 1_000);
+        let mut keys = client.scan("k1*").await.unwrap();
         keys.sort();
         keys.dedup();
         assert_eq!(keys.len(), 111);
@@ -398,6 +398,6 @@ fn resharding_neither_loses_nor_duplicates_writes() {
         for n in 0..COUNTERS {
             assert_eq!(client.call(get(&format!("c{n}"))).await.unwrap().as_int(), Some(rounds), "c{n}");
         }
-        assert_eq!(client.dbsize().await.unwrap(), COUNTERS as u64 + rounds as u64 * 40);
+        assert_eq!(client.scan("*").await.unwrap().len(), COUNTERS + rounds as usize * 40);
     });
 }

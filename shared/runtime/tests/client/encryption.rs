@@ -46,7 +46,7 @@ async fn echo(stream: TcpStream) {
             }
             // The peer closed the connection.
             Err(_) if output.is_empty() => return,
-            Err(_) => stream.writable().await.unwrap(),
+            Err(_) => _ = stream.ready(Interest::WRITABLE).await.unwrap(),
         }
     }
 }
@@ -103,7 +103,7 @@ fn reply_received_before_write_failure_is_readable() {
         while client.try_write(&data).is_ok() {}
         server.write_all(b"reply").await.unwrap();
         drop(server);
-        timeout(Duration::from_secs(60), client.writable()).await.unwrap().unwrap();
+        timeout(Duration::from_secs(60), client.ready(Interest::WRITABLE)).await.unwrap().unwrap();
         assert_ne!(client.try_write(&data).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
         let mut reply = BytesMut::new();
         assert!(nonblocking::read(&client, &mut reply).unwrap());

@@ -26,7 +26,7 @@ fn client_recognizes_rustidocs_nodes_as_a_cluster() {
         assert_eq!(client.slot_map().shards().len(), 3);
         let set = |n: usize| client.call(Command::new("SET").key(format!("k{n}")).int(n as i64));
         assert!(join_all((0..500).map(set)).await.into_iter().all(|answer| answer.unwrap().is_ok()));
-        assert_eq!(client.dbsize().await.unwrap(), 500);
+        assert_eq!(client.scan("*").await.unwrap().len(), 500);
         assert_eq!(
             client.durability_guarantee().await.unwrap().to_string(),
             "on the primary's disk; not every shard has a replica"

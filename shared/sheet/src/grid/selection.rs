@@ -15,7 +15,8 @@ pub struct Selection {
 }
 
 /// The direction in which the selection moves.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, ts_rs::TS)]
+#[serde(rename = "ArrowDirection", rename_all = "lowercase")]
 pub enum Direction {
     /// Toward the first row.
     Up,

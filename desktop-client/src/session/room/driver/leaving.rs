@@ -17,7 +17,7 @@ impl Driver {
     pub(super) fn hide(&mut self) {
         self.is_hidden = true;
         self.room.presence.set_hidden(true);
-        self.is_copy_final = self.room.is_ready();
+        self.is_copy_final = self.room.ready;
         if self.is_copy_final && self.copy_at.take().is_some() {
             self.write_local_copy();
         }
@@ -70,7 +70,7 @@ impl Driver {
 
     /// Lets background downloads replace the local copy, unless it is needed to recover or repair edits.
     fn release_local_copy(&mut self) {
-        if self.room.pending().is_empty() && !(self.needs_repair && self.opening.kind == DocumentKind::Text) {
+        if self.room.pending.is_empty() && !(self.needs_repair && self.opening.kind == DocumentKind::Text) {
             if self.copy_at.take().is_some() {
                 self.write_local_copy();
             }
@@ -80,7 +80,7 @@ impl Driver {
 
     /// Has the window reopen a stale document. Unsaved edits carry over in the journal.
     pub(super) fn discard_stale_copy(&self) {
-        if self.room.is_stale() {
+        if self.room.is_stale {
             self.context.folder.remove_local_copy(&self.opening.document, self.opening.kind);
             if self.opening.id != 0 {
                 self.context.mailbox.post_document(self.opening.id, |news| news.is_stale = true);
@@ -92,7 +92,7 @@ impl Driver {
     /// guess the kind, and the server cannot correct the guess while it is unreachable.
     pub(super) fn other_stored_kind(&self) -> Option<DocumentKind> {
         let mut kinds = [DocumentKind::Text, DocumentKind::Sheet].into_iter();
-        (self.opening.make && !self.is_hidden && !self.room.is_ready()).then_some(())?;
+        (self.opening.make && !self.is_hidden && !self.room.ready).then_some(())?;
         kinds.find(|kind| {
             *kind != self.opening.kind && self.context.folder.has_local_copy(&self.opening.document, *kind)
         })

@@ -192,7 +192,7 @@ impl Binding {
         }
         // The button would now undo this edit instead.
         self.undo_toast.upgrade().inspect(|toast| toast.set_button_label(None));
-        self.replica.borrow_mut().mark_modified();
+        self.replica.borrow_mut().untouched = false;
         for update in edit.updates {
             self.outgoing.push(update.into());
         }

@@ -14,7 +14,7 @@ use rustidocs_files::prose::{ImportedThread, Note, Notes, pad_for_paste};
 use rustidocs_files::{Losses, process};
 use rustidocs_markdown::{Embed, PICTURES_MAX, attachment_name, file_name, links};
 use rustidocs_runtime::client::document::LogId;
-use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::rng::{random_id, random_u64};
 use rustidocs_runtime::task;
 use serde::{Deserialize, Serialize};
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
@@ -29,7 +29,7 @@ use crate::room::save::initial_content::InitialContent;
 use crate::service::Service;
 use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
-use crate::store::comments::{Comments, Threads, random_id};
+use crate::store::comments::{Comments, Threads};
 
 /// Maximum size of the Markdown that is pasted together with its files, in bytes.
 const COPIED_BYTES_MAX: usize = 1 << 20;

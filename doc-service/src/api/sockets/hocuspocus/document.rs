@@ -19,9 +19,7 @@ use super::message;
 use crate::api::sockets::connection::{ConnectionState, Output};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::redactor::Redactor;
-use crate::api::sockets::socket::{
-    self, StopReason, access_message, execute, notify_access_changes, split_message,
-};
+use crate::api::sockets::socket::{self, access_message, execute, notify_access_changes, split_message};
 use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
@@ -186,7 +184,7 @@ impl Document {
         ));
         let (to_socket, key) = (self.to_socket.clone(), self.key.clone());
         let reason = loop {
-            connection.set_identity(authorization.claims().identity.clone());
+            connection.identity = authorization.claims().identity.clone();
             outbox.push(&[access_message(&authorization)]);
             current_role.send_replace(authorization.changes());
             let changes = Some(authorization.changes());
@@ -255,7 +253,7 @@ impl Document {
                 }
                 _ => {}
             }
-            connection.set_permissions(permissions);
+            connection.permissions = permissions;
             connection.on_binary(&message, Instant::now(), &mut |output| outputs.push(output));
             if is_synced && permissions.write {
                 // Once this empty edit is saved, everything in the reply is saved too.
@@ -269,10 +267,8 @@ impl Document {
             self.sent += outputs.iter().filter(is_edit).count() as u64;
             match execute(outputs.into_iter(), connection, member, outbox, authorization).await {
                 // A read-only client can keep its local edits, but they are never acknowledged as saved.
-                Ok(()) | Err(StopReason::Close(CloseReason::ReadOnly)) => {}
-                Err(StopReason::Close(reason)) => return Err(Some(reason)),
-                // The room's final message is already in the outbox.
-                Err(StopReason::RoomGone) => std::future::pending().await,
+                Ok(()) | Err(CloseReason::ReadOnly) => {}
+                Err(reason) => return Err(Some(reason)),
             }
         }
     }
@@ -285,13 +281,9 @@ impl Document {
         if let Some(time) = self.stateless_rate.take(Instant::now()) {
             sleep(time).await;
         }
+        let message = StatelessMessage { sender: self.sender, payload: payload.to_owned() };
         // If the room has closed, its last message is in the outbox.
-        member
-            .request(RoomRequest::Stateless(StatelessMessage {
-                sender: self.sender,
-                payload: payload.to_owned(),
-            }))
-            .await;
+        member.request(RoomRequest::Stateless(message)).await;
         Ok(())
     }
 }

@@ -81,7 +81,7 @@ pub struct SheetSession {
     layouts: Layouts,
     summaries: Summarizer,
     drawn: charts::ChartCache,
-    online: bool,
+    pub(crate) online: bool,
     broken: bool,
 }
 
@@ -263,11 +263,6 @@ impl SheetSession {
         let generation = self.generation();
         self.calculated.take_if(|(seen, _)| *seen != generation);
         self.calculated.get_or_insert((generation, now)).1
-    }
-
-    /// Records whether the room is reachable.
-    pub fn set_online(&mut self, online: bool) {
-        self.online = online;
     }
 
     /// Returns an update with the edits that a peer is missing, or `None` if the document is corrupt.

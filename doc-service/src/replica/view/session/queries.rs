@@ -66,11 +66,7 @@ impl SheetSession {
             ViewRequest::Jump { way, extend } => {
                 let selected = client.user.selected.as_ref().ok_or(CommandRejection::Gone)?;
                 let sheet = SheetScope::new(workbook, &selected.sheet)?.sheet;
-                let moved = sheet.jump(
-                    selected.positions(sheet).ok_or(CommandRejection::Gone)?,
-                    way.direction(),
-                    extend,
-                );
+                let moved = sheet.jump(selected.positions(sheet).ok_or(CommandRejection::Gone)?, way, extend);
                 client.stale.select = Some([pair(moved.active), pair(moved.extent)]);
             }
             ViewRequest::Find { query, back, here } => {

@@ -44,10 +44,8 @@ impl Writer {
         match block {
             OutlineBlock::Paragraph(runs) => self.write_lines(&inline::write(runs, InlineContext::Paragraph)),
             OutlineBlock::Heading { level, runs } => {
-                self.write_line(
-                    format!("{} {}", "#".repeat(*level), inline::write(runs, InlineContext::Heading))
-                        .trim_end(),
-                );
+                let text = inline::write(runs, InlineContext::Heading);
+                self.write_line(format!("{} {text}", "#".repeat(*level)).trim_end());
             }
             OutlineBlock::Code { language, code } => {
                 let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
@@ -72,10 +70,8 @@ impl Writer {
             OutlineBlock::List { start, items } => {
                 let (bullet, dot) = if has_other_marker { ("*", ")") } else { ("-", ".") };
                 for (index, item) in (0..).zip(items) {
-                    self.write_item(
-                        &start.map_or(bullet.to_owned(), |start| format!("{}{dot}", start + index)),
-                        item,
-                    );
+                    let marker = start.map_or(bullet.to_owned(), |start| format!("{}{dot}", start + index));
+                    self.write_item(&marker, item);
                 }
             }
             OutlineBlock::Rule => self.write_line("---"),

@@ -5,7 +5,6 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use shared::limits::DOCUMENT_BYTES_MAX;
 
 use super::json::parse;
 
@@ -47,10 +46,6 @@ impl<'a> Formats<'a> {
 }
 
 impl ByteBudget {
-    pub(super) fn new() -> ByteBudget {
-        ByteBudget(Cell::new(DOCUMENT_BYTES_MAX))
-    }
-
     pub(crate) fn with_limit(bytes: usize) -> ByteBudget {
         ByteBudget(Cell::new(bytes))
     }

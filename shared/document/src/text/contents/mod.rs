@@ -38,6 +38,7 @@ mod xml;
 
 use formats::ByteBudget;
 use serde_json::{Map, Value, json};
+use shared::limits::DOCUMENT_BYTES_MAX;
 use shared::protocol::StateVector;
 use tree::Tree;
 
@@ -74,7 +75,8 @@ impl Contents {
         let bytes = document.encode_since(&StateVector::new())?;
         let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
         let tree = Tree::new(&lists, &bytes);
-        let (mut words, mut types, budget) = (Vec::new(), Map::new(), ByteBudget::new());
+        let (mut words, mut types, budget) =
+            (Vec::new(), Map::new(), ByteBudget::with_limit(DOCUMENT_BYTES_MAX));
         let mut data_roots = Vec::new();
         for name in lists.roots() {
             let root = tree.root(name);

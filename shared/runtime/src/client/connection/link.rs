@@ -59,7 +59,7 @@ impl<R: Replies> NodeLink<R> {
     /// Creates a link to the connector's node, using the given backoff between failed connection attempts.
     pub fn new(connector: impl Connector<Replies = R>, backoff: Backoff) -> NodeLink<R> {
         let (sender, requests) = mpsc::channel(IN_FLIGHT_REQUESTS_MAX);
-        task::spawn(LinkTask { connector, requests, backoff, rng: Rng::from_system() }.run());
+        task::spawn(run_link(connector, requests, backoff));
         NodeLink { requests: sender, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)) }
     }
 
@@ -113,57 +113,43 @@ impl<R: Replies> NodeLink<R> {
     }
 }
 
-/// A link's background task.
-struct LinkTask<C: Connector> {
+/// Serves a link's requests until the queue is closed or has been idle too long.
+async fn run_link<C: Connector>(
     connector: C,
-    requests: mpsc::Receiver<QueuedRequest<C::Replies>>,
-    backoff: Backoff,
-    rng: Rng,
-}
-
-impl<C: Connector> LinkTask<C> {
-    async fn run(mut self) {
-        while let Some(first) = self.next().await {
-            match self.connector.connect().await {
-                Ok((connection, none)) => {
-                    self.backoff.reset();
-                    let mut pipeline = Pipeline::new(connection, none, C::IDLE_MAX);
-                    pipeline.admit(first);
-                    let timeouts = self.connector.timeouts().unwrap_or_default();
-                    let why = pipeline.run(&mut self.requests, self.connector.gone(), &timeouts).await;
-                    let Some(why) = why else { return };
-                    tracing::debug!(node = %self.connector, %why, "connection lost");
-                    pipeline.fail(&format!("{}: {why}", self.connector));
-                    self.connector.on_connection_lost();
-                }
-                Err(failure) => {
-                    tracing::debug!(node = %self.connector, why = failure.message(), "failed to connect");
-                    self.connector.on_connection_lost();
-                    let _ = first.answer.send(Err(failure.clone()));
-                    self.reject_during_backoff(&failure).await;
+    mut requests: mpsc::Receiver<QueuedRequest<C::Replies>>,
+    mut backoff: Backoff,
+) {
+    let mut rng = Rng::from_system();
+    while let Some(first) = match C::IDLE_MAX {
+        Some(idle) => timeout_at(Instant::now() + idle, requests.recv()).await.ok().flatten(),
+        None => requests.recv().await,
+    } {
+        match connector.connect().await {
+            Ok((connection, none)) => {
+                backoff.reset();
+                let mut pipeline = Pipeline::new(connection, none, C::IDLE_MAX);
+                pipeline.admit(first);
+                let timeouts = connector.timeouts().unwrap_or_default();
+                let why = pipeline.run(&mut requests, connector.gone(), &timeouts).await;
+                let Some(why) = why else { return };
+                tracing::debug!(node = %connector, %why, "connection lost");
+                pipeline.fail(&format!("{}: {why}", connector));
+                connector.on_connection_lost();
+            }
+            Err(failure) => {
+                tracing::debug!(node = %connector, why = failure.message(), "failed to connect");
+                connector.on_connection_lost();
+                let _ = first.answer.send(Err(failure.clone()));
+                // Every request fails immediately until the next connection attempt is due.
+                let until = Instant::now() + backoff.next_delay(&mut rng);
+                while let Ok(Some(queued)) = timeout_at(until, requests.recv()).await {
+                    let _ = queued.answer.send(Err(failure.clone()));
                 }
             }
         }
-        self.requests.close();
-        while let Ok(queued) = self.requests.try_recv() {
-            let _ = queued.answer.send(Err(Failure::NotSent("the connection was idle".to_owned())));
-        }
     }
-
-    /// Returns the next request, or `None` if the queue is closed or has been idle too long.
-    async fn next(&mut self) -> Option<QueuedRequest<C::Replies>> {
-        let next = self.requests.recv();
-        match C::IDLE_MAX {
-            Some(idle) => timeout_at(Instant::now() + idle, next).await.ok().flatten(),
-            None => next.await,
-        }
-    }
-
-    /// Fails every request immediately until the next connection attempt is due.
-    async fn reject_during_backoff(&mut self, failure: &Failure) {
-        let until = Instant::now() + self.backoff.next_delay(&mut self.rng);
-        while let Ok(Some(queued)) = timeout_at(until, self.requests.recv()).await {
-            let _ = queued.answer.send(Err(failure.clone()));
-        }
+    requests.close();
+    while let Ok(queued) = requests.try_recv() {
+        let _ = queued.answer.send(Err(Failure::NotSent("the connection was idle".to_owned())));
     }
 }

@@ -242,20 +242,16 @@ impl Drop for InFlightEdit {
 
 /// Republishes edits in order, retrying each until it succeeds or is abandoned.
 async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
-    for edit in edits {
-        let mut edit = Some(edit);
-        while let Some(again) = edit.take() {
+    for mut edit in edits {
+        loop {
             // All handles to the document were dropped, so no one is waiting for the edit to be saved.
-            let abandoned = again.unsaved.strong_count() == 0;
+            let abandoned = edit.unsaved.strong_count() == 0;
             let (false, Some(publishers)) = (abandoned, publishers.upgrade()) else { return };
-            match publishers.deliver(again, Instant::now() + publishers.core.config.call_deadline).await {
-                Ok(_) => {}
-                Err((error, back)) => {
-                    tracing::warn!(document = %back.document, %error, "failed to republish an unsaved edit; will retry");
-                    sleep_until(Instant::now() + publishers.core.config.backoff_max).await;
-                    edit = Some(back);
-                }
-            }
+            let deadline = Instant::now() + publishers.core.config.call_deadline;
+            let Err((error, back)) = publishers.deliver(edit, deadline).await else { break };
+            tracing::warn!(document = %back.document, %error, "failed to republish an unsaved edit; will retry");
+            sleep(publishers.core.config.backoff_max).await;
+            edit = back;
         }
     }
 }

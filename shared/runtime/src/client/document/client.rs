@@ -72,7 +72,7 @@ impl DocumentClient {
     ///
     /// Returns any error from [`Client::subscribe_sharded`] or [`Self::load`].
     pub async fn open(client: &Client, id: &DocumentId) -> Result<OpenedDocument, ClientError> {
-        let open = Arc::new(client.publishers().open_documents.guard());
+        let open = Arc::new(client.publishers.open_documents.guard());
         let document_client = DocumentClient { _open: Some(open), ..DocumentClient::new(client, id) };
         let subscription = client.subscribe_sharded(id.channel()).await?;
         let content = document_client.load().await?;
@@ -104,7 +104,7 @@ impl DocumentClient {
     ///
     /// Returns the same errors as [`Self::publish`].
     pub async fn publish_as(&self, update: Bytes, author: Bytes) -> Result<LogId, ClientError> {
-        self.client.publishers().publish(&self.id, update, author, &self.unsaved).await
+        self.client.publishers.publish(&self.id, update, author, &self.unsaved).await
     }
 
     /// Publishes an awareness update on the channel without logging it. It shares a batch with the edits, so
@@ -132,7 +132,7 @@ impl DocumentClient {
             return Err(ClientError::TooLong { what, bytes, bytes_max });
         }
         let command = Command::new("SPUBLISH").key(self.id.channel()).arg(message).idempotent();
-        if !(is_batched && self.client.publishers().try_batch_command(&self.id, &command).await) {
+        if !(is_batched && self.client.publishers.try_batch_command(&self.id, &command).await) {
             Box::pin(self.client.call(command)).await?;
         }
         Ok(())

@@ -92,10 +92,17 @@ impl Publishers {
             return Err(ClientError::TooLong { what: "an edit", bytes: update.len(), bytes_max });
         }
         self.not_saved.fetch_add(1, Ordering::Relaxed);
-        let number = unsaved.begin();
-        let number_guard = SequenceGuard { unsaved, number };
+        // Dropping the edit releases its number, even if this call fails or is canceled.
+        let mut edit = UnsavedEdit {
+            document: document.clone(),
+            update,
+            author: if is_valid_author_suffix(&author) { author } else { Bytes::new() },
+            unsaved: Arc::downgrade(unsaved),
+            number: unsaved.begin(),
+            _room: None,
+        };
         let deadline = Instant::now() + self.core.config.call_deadline;
-        let share = u32::try_from(update.len().max(1)).unwrap_or(u32::MAX);
+        let share = u32::try_from(edit.update.len().max(1)).unwrap_or(u32::MAX);
         // The rare paths are boxed, because every edit in flight has a copy of this future.
         let room = match Arc::clone(&self.room).try_acquire_many_owned(share) {
             Ok(room) => Ok(Ok(room)),
@@ -104,15 +111,7 @@ impl Publishers {
         let Ok(Ok(room)) = room else {
             return Err(ClientError::Deadline("too many unsaved edits".to_owned()));
         };
-        number_guard.disarm();
-        let mut edit = UnsavedEdit {
-            document: document.clone(),
-            update,
-            author: if is_valid_author_suffix(&author) { author } else { Bytes::new() },
-            unsaved: Arc::downgrade(unsaved),
-            number,
-            _room: room,
-        };
+        edit._room = Some(room);
         if let Some(shard) = self.owner(document) {
             let (reply, result) = oneshot::channel();
             shard.add_to_batch(BatchEntry::Edit(edit, reply), self);
@@ -139,16 +138,11 @@ impl Publishers {
         write_edit(&mut bytes, &edit);
         let payload =
             Payload::encoded_transaction(Route::Slot(edit.document.slot()), bytes.freeze(), EDIT_COMMANDS);
-        match self.core.deliver_until(&payload, &**self, deadline).await {
-            Ok(delivered) => {
-                let id = log_id(&delivered.values);
-                match id {
-                    Ok(id) => {
-                        delivered.guard.mark_published(delivered.connection, edit, self);
-                        Ok(id)
-                    }
-                    Err(error) => Err((error, edit)),
-                }
+        let delivered = self.core.deliver_until(&payload, &**self, deadline).await;
+        match delivered.and_then(|delivered| Ok((log_id(&delivered.values)?, delivered))) {
+            Ok((id, delivered)) => {
+                delivered.guard.mark_published(delivered.connection, edit, self);
+                Ok(id)
             }
             Err(error) => Err((error, edit)),
         }
@@ -164,7 +158,7 @@ impl Client {
     /// Waits until no document has edits waiting to be *saved*. Returns the total number of edits this client
     /// has abandoned. Use with a timeout.
     pub async fn wait_until_all_saved(&self) -> usize {
-        let publishers = self.publishers();
+        let publishers = &self.publishers;
         let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
         publishers.not_saved.load(Ordering::Relaxed)
     }
@@ -183,32 +177,9 @@ pub(super) fn write_edit(out: &mut BytesMut, UnsavedEdit { document, update, aut
 
 /// Reads the log position from the results of an edit's transaction.
 pub(super) fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
-    match values.first() {
-        Some(Value::Error(error)) => Err(error.clone().into()),
-        Some(value) => value
-            .as_str()
-            .and_then(|id| id.parse().ok())
-            .ok_or_else(|| ClientError::unexpected_reply("XADD", value)),
-        None => Err(ClientError::unexpected_reply("XADD", &Value::Null)),
-    }
-}
-
-/// The sequence number of an edit that is still waiting for buffer capacity. Dropping the guard marks the
-/// edit as no longer pending.
-struct SequenceGuard<'a> {
-    unsaved: &'a UnsavedTracker,
-    number: u64,
-}
-
-impl SequenceGuard<'_> {
-    /// Disarms the guard, making the [`UnsavedEdit`] responsible for marking the edit as finished.
-    fn disarm(self) {
-        std::mem::forget(self);
-    }
-}
-
-impl Drop for SequenceGuard<'_> {
-    fn drop(&mut self) {
-        self.unsaved.finish(self.number);
+    match values.first().unwrap_or(&Value::Null) {
+        Value::Error(error) => Err(error.clone().into()),
+        id if let Some(Ok(id)) = id.as_str().map(str::parse) => Ok(id),
+        other => Err(ClientError::unexpected_reply("XADD", other)),
     }
 }

@@ -26,7 +26,7 @@ pub(super) struct UnsavedEdit {
     pub(super) unsaved: Weak<UnsavedTracker>,
     pub(super) number: u64,
     /// The permit that counts this edit against the limit on unsaved bytes.
-    pub(super) _room: OwnedSemaphorePermit,
+    pub(super) _room: Option<OwnedSemaphorePermit>,
 }
 
 impl Drop for UnsavedEdit {
@@ -126,7 +126,7 @@ mod tests {
             update: Bytes::new(),
             unsaved: Arc::downgrade(unsaved),
             number: unsaved.begin(),
-            _room: Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap(),
+            _room: Some(Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap()),
         }
     }
 

@@ -95,17 +95,13 @@ impl StoredState {
     /// Returns [`StoredStateError::Version`] if the format is unknown, or [`StoredStateError::Short`] if the
     /// header is truncated.
     pub fn decode_header(bytes: &[u8]) -> Result<LogId, StoredStateError> {
-        match bytes.first() {
-            Some(&version) if ![PLAIN, COMPRESSED].contains(&version) => {
-                return Err(StoredStateError::Version(version));
+        match bytes {
+            [PLAIN | COMPRESSED, rest @ ..] if let Some(id) = rest.first_chunk() => {
+                Ok(LogId::from_bytes(*id))
             }
-            _ => {}
+            [] | [PLAIN | COMPRESSED, ..] => Err(StoredStateError::Short(bytes.len())),
+            [version, ..] => Err(StoredStateError::Version(*version)),
         }
-        let id = bytes
-            .get(1..HEADER_BYTES)
-            .and_then(|id| id.try_into().ok())
-            .ok_or(StoredStateError::Short(bytes.len()))?;
-        Ok(LogId::from_bytes(id))
     }
 }
 

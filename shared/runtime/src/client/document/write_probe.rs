@@ -9,7 +9,7 @@ use super::barrier;
 use super::log::UPDATE_FIELD;
 use crate::client::address::Address;
 use crate::client::command::{Command, Route};
-use crate::client::core::{Core, Payload, RecordingLane};
+use crate::client::core::{Core, Payload};
 use crate::client::error::ClientError;
 use crate::client::handle::Client;
 use crate::client::nodes::Lane;
@@ -41,7 +41,7 @@ impl Client {
     pub async fn verify_shard_writes(&self, primary: &Address, within: Duration) -> Result<(), ClientError> {
         let (deadline, mut saved) = (Instant::now() + within, Ok(()));
         for key in probe_keys(&self.slot_map(), primary) {
-            saved = save(self.core(), key, deadline).await;
+            saved = save(&self.core, key, deadline).await;
             // A node with a corrupt range can still save to its other ranges.
             if !saved.as_ref().is_err_and(ClientError::is_corruption) {
                 break;
@@ -55,7 +55,7 @@ impl Client {
     /// # Errors
     /// Fails if the primary rejects the write or does not confirm it in time.
     pub async fn verify_document_writes(&self, id: &DocumentId, within: Duration) -> Result<(), ClientError> {
-        save(self.core(), probe_key(id), Instant::now() + within).await
+        save(&self.core, probe_key(id), Instant::now() + within).await
     }
 
     /// Like [`Client::transaction`], but also waits until the writes are saved.
@@ -67,7 +67,7 @@ impl Client {
         key: &str,
         commands: &[Command],
     ) -> Result<Vec<Value>, ClientError> {
-        write_durably(self.core(), key, commands, Instant::now() + self.core().config.call_deadline).await
+        write_durably(&self.core, key, commands, Instant::now() + self.core.config.call_deadline).await
     }
 }
 
@@ -101,11 +101,11 @@ async fn write_durably(
     deadline: Instant,
 ) -> Result<Vec<Value>, ClientError> {
     let payload = Payload::transaction(Route::Slot(Slot::for_key(key.as_bytes())), commands);
-    let written = core.deliver_until(&payload, &RecordingLane(Lane::Proof), deadline).await?;
+    let written = core.deliver_until(&payload, &Lane::Proof, deadline).await?;
     if let Some(error) = written.values.iter().find_map(Value::as_error) {
         return Err(error.clone().into());
     }
-    let primary = written.guard;
+    let primary = written.node;
     let saved = barrier::wait_for_durability(core, &primary, Lane::Proof, written.connection, None);
     let saved = timeout_at(deadline, saved).await;
     let late = || Err("timed out waiting for its disk or replica to confirm a write".to_owned());

@@ -102,7 +102,7 @@ impl NearCache {
             return Some(Arc::clone(tracker));
         }
         trackers.retain(|node, _| map.shard_by_primary(node).is_some());
-        let dialer = Arc::clone(&self.client.core().nodes.dialer);
+        let dialer = Arc::clone(&self.client.core.nodes.dialer);
         let tracker = Arc::new(Tracker::start(owner.clone(), dialer, self.bytes_per_node_max));
         trackers.insert(owner.clone(), Arc::clone(&tracker));
         Some(tracker)

@@ -103,16 +103,13 @@ impl Hub {
             backoff: Backoff::new(self.core.config.backoff_min, self.core.config.backoff_max),
             due: Instant::now(),
         };
-        let late = || ClientError::Deadline("the subscription was not confirmed".to_owned());
-        timeout_at(deadline, self.subscribers.send(subscriber))
-            .await
-            .map_err(|_| late())?
-            .map_err(|_| late())?;
-        match timeout_at(deadline, confirmed).await {
-            Ok(Ok(Ok(()))) => Ok(subscription),
-            Ok(Ok(Err(error))) => Err(error.into()),
-            Ok(Err(_)) | Err(_) => Err(late()),
-        }
+        let subscribed = async {
+            self.subscribers.send(subscriber).await.ok()?;
+            confirmed.await.ok()
+        };
+        let reply = timeout_at(deadline, subscribed).await.ok().flatten();
+        reply.ok_or_else(|| ClientError::Deadline("the subscription was not confirmed".to_owned()))??;
+        Ok(subscription)
     }
 }
 

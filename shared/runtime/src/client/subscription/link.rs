@@ -119,14 +119,6 @@ enum Request {
     Unsubscribe(SubscriptionTopic),
 }
 
-impl Request {
-    fn topic(&self) -> &SubscriptionTopic {
-        match self {
-            Request::Subscribe(topic) | Request::Unsubscribe(topic) => topic,
-        }
-    }
-}
-
 impl SubscriberConnection {
     /// Delivers messages until the connection is lost or no longer needed. Returns the reason for stopping.
     async fn serve(
@@ -181,7 +173,7 @@ impl SubscriberConnection {
         if state.confirmed {
             subscriber.confirm();
         } else if state.subscribers.is_empty() {
-            topic.write_subscribe(&mut self.output);
+            topic.write("SUBSCRIBE", &mut self.output);
             self.asked.push_back(Request::Subscribe(topic));
         }
         state.subscribers.push(subscriber);
@@ -227,7 +219,7 @@ impl SubscriberConnection {
             self.asked.pop_front();
         }
         // We have since unsubscribed and resubscribed, and only the last reply is relevant.
-        if self.asked.iter().any(|asked| asked.topic() == topic) {
+        if self.asked.iter().any(|(Request::Subscribe(asked) | Request::Unsubscribe(asked))| asked == topic) {
             return;
         }
         if let Some(state) = self.topics.get_mut(topic) {
@@ -309,7 +301,7 @@ impl SubscriberConnection {
     /// Unsubscribes from a topic and returns its subscribers.
     fn release_topic(&mut self, topic: SubscriptionTopic) -> Vec<Subscriber> {
         let subscribers = self.remove(&topic);
-        topic.write_unsubscribe(&mut self.output);
+        topic.write("UNSUBSCRIBE", &mut self.output);
         self.asked.push_back(Request::Unsubscribe(topic));
         subscribers
     }

@@ -53,12 +53,8 @@ impl Subscription {
     /// Waits for at least one event, then returns up to `max` events without waiting further. Returns an
     /// empty list when [`Subscription::next`] would return `None`.
     pub async fn next_batch(&mut self, max: usize) -> Vec<SubscriptionEvent> {
-        let mut events: Vec<SubscriptionEvent> = self.next().await.into_iter().collect();
-        while !events.is_empty() && events.len() < max {
-            let Some(event) = self.try_next() else { break };
-            events.push(event);
-        }
-        events
+        let Some(first) = self.next().await else { return Vec::new() };
+        [first].into_iter().chain(std::iter::from_fn(|| self.try_next())).take(max.max(1)).collect()
     }
 }
 

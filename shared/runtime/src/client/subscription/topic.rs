@@ -30,21 +30,13 @@ impl SubscriptionTopic {
         (self.kind == SubscriptionKind::Sharded).then(|| Slot::for_key(&self.name))
     }
 
-    pub(super) fn write_subscribe(&self, out: &mut Vec<u8>) {
-        let command = match self.kind {
-            SubscriptionKind::Plain => "SUBSCRIBE",
-            SubscriptionKind::Pattern => "PSUBSCRIBE",
-            SubscriptionKind::Sharded => "SSUBSCRIBE",
+    /// Writes the variant of `command` (`SUBSCRIBE` or `UNSUBSCRIBE`) for this kind of topic.
+    pub(crate) fn write(&self, command: &str, out: &mut Vec<u8>) {
+        let prefix = match self.kind {
+            SubscriptionKind::Plain => "",
+            SubscriptionKind::Pattern => "P",
+            SubscriptionKind::Sharded => "S",
         };
-        write::request(out, &[command.as_bytes(), &self.name]);
-    }
-
-    pub(super) fn write_unsubscribe(&self, out: &mut Vec<u8>) {
-        let command = match self.kind {
-            SubscriptionKind::Plain => "UNSUBSCRIBE",
-            SubscriptionKind::Pattern => "PUNSUBSCRIBE",
-            SubscriptionKind::Sharded => "SUNSUBSCRIBE",
-        };
-        write::request(out, &[command.as_bytes(), &self.name]);
+        write::request(out, &[[prefix, command].concat().as_bytes(), &self.name]);
     }
 }
