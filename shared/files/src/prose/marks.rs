@@ -15,12 +15,12 @@ pub(super) fn is_mark(character: char) -> bool {
     u32::from(character) >= FIRST_MARK
 }
 
-/// Returns the text without its marks, and the byte offset of each mark.
+/// Returns the text without its marks, and the byte offset at which each mark first occurs.
 pub(super) fn remove_marks(marked: &str) -> (String, BTreeMap<char, usize>) {
     let (mut text, mut places) = (String::new(), BTreeMap::new());
     marked.chars().for_each(|it| {
         if is_mark(it) {
-            places.insert(it, text.len());
+            places.entry(it).or_insert(text.len());
         } else {
             text.push(it)
         }

@@ -178,6 +178,12 @@ fn runs_fields_and_equations_keep_their_meaning() {
             "<r><sym font='Symbol' char='F06D'/><sym font='Symbol' char='F0F2'/><sym font='Wingdings' char='F0FE'/></r>",
             "µ∫☑",
         ),
+        ("«10»<r><rPr><position val='8'/></rPr><t>3</t></r>", "10<sup>3</sup>"),
+        ("«2»<r><tab/></r>«300»", "2\u{2003}300"),
+        (
+            "<oMath><borderBox><borderBoxPr><strikeH/></borderBoxPr><e>«x»</e></borderBox></oMath>«2»",
+            "$\\cancel{x}$<!-- -->2",
+        ),
         ("«GW»<r><rPr><vertAlign val='subscript'/><sz val='9'/></rPr><t>AC</t></r>", "GW<sub>AC</sub>"),
         (
             "<r><rPr><u val='single'/><highlight val='red'/></rPr><t>a</t></r>« %%b%% c==d»",
@@ -235,6 +241,28 @@ fn comments_and_tracked_changes_become_threads() {
     );
     let read = import("<p><ins>«All new»</ins></p>", "");
     assert_eq!((&*read.notes[0].text, codes(&read.losses)), ("All new\n", json!({ "tracked_changes": 1 })));
+}
+
+#[test]
+fn each_imported_suggestion_can_be_accepted_alone() {
+    let row = "<tbl><tr><tc><p>«a»</p></tc><tc><p>«b»</p></tc></tr>\
+        <tr><trPr><del id='1'/></trPr><tc><p><del id='2'>«c»</del></p></tc><tc><p><del id='3'>«d»</del></p></tc></tr>\
+        <tr><tc><p>«e»</p></tc><tc><p>«f»</p></tc></tr></tbl>";
+    // Some writers give every change the same id.
+    let joined = "<p><pPr><rPr><del id='1'/></rPr></pPr>«Pay »</p><p>«every month.»</p>\
+        <p><pPr><rPr><ins id='1'/></rPr></pPr><ins id='1'>«New»</ins></p><p>«End»</p>";
+    for (body, results) in [
+        (row, &["| a | b |\n| - | - |\n| e | f |\n"][..]),
+        (joined, &["Pay every month.\n\nEnd\n", "Pay\n\nevery month.\n\nNew\n\nEnd\n"]),
+    ] {
+        let Note { text, threads, .. } = import(body, "").notes.remove(0);
+        let accepted = threads.into_iter().map(|it| {
+            [&text[..it.range.start], &it.suggestion.unwrap(), &text[it.range.end..]]
+                .concat()
+                .replace("---", "-")
+        });
+        assert_eq!(accepted.collect::<Vec<_>>(), results);
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use rustidocs_markdown::{DocumentImage, Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
 
 use super::read::{PAGE_END, Reader};
 use super::styles::{ParagraphRole, is_color, is_on};
-use super::{math, symbols};
+use super::{math, review, symbols};
 use crate::element::Element;
 use crate::losses::LossKind;
 use crate::prose::escape_markup;
@@ -33,6 +33,9 @@ impl Reader<'_> {
             _ => {
                 let mut html = self.review.mark(element);
                 html.extend(element.children.iter().map(|child| self.inline(child, paragraph, role)));
+                if element.name() == "p" && role == ParagraphRole::Body && has_tabbed_numbers(element) {
+                    html = html.replace('\t', "\u{2003}");
+                }
                 if element.name() != "hyperlink" {
                     return field_link(&element.attribute("instr").unwrap_or_default(), html);
                 }
@@ -61,8 +64,13 @@ impl Reader<'_> {
         if has("vanish") || html.is_empty() {
             return loss(LossKind::HiddenText, !text.trim().is_empty());
         }
-        let height =
-            |value| property("vertAlign").is_some_and(|it| it.has("val", value)) && !html.contains("<span");
+        // Text can also be raised or lowered by a number of half points. Small shifts only align it.
+        let shift = property("position").and_then(|it| it.attribute("val")?.parse::<f64>().ok());
+        let height = |value, sign: f64| {
+            let is_shifted = !text.is_empty() && shift.is_some_and(|it| it * sign >= 4.0);
+            (is_shifted || property("vertAlign").is_some_and(|it| it.has("val", value)))
+                && !html.contains("<span")
+        };
         let is_shaded = property("shd").and_then(|it| it.attribute("fill")).is_some_and(is_color);
         let is_highlighted = property("highlight").is_some_and(|it| is_on(it) && !it.has("val", "white"));
         let tags = [
@@ -71,8 +79,8 @@ impl Reader<'_> {
             (property("u").is_some_and(|it| it.attribute("val").is_some() && is_on(it)), "u"),
             (has("strike") || has("dstrike"), "s"),
             (is_highlighted || is_shaded, "mark"),
-            (height("superscript"), "sup"),
-            (height("subscript"), "sub"),
+            (height("superscript", 1.0), "sup"),
+            (height("subscript", -1.0), "sub"),
             (is_monospace(&font), "code"),
         ];
         // The color of a style is a design choice, but text that was colored by hand may mean something.
@@ -183,6 +191,13 @@ impl Reader<'_> {
         let (url, alt) = (Embed::Picture(name).url(), escape_markup(alt));
         Some(format!(r#"<img src="{url}" alt="{alt}" width="{}">{lost}"#, width.unwrap_or_default()))
     }
+}
+
+/// Returns true if only tabs separate two numbers, which an ordinary space would turn into one: `2 300`.
+fn has_tabbed_numbers(paragraph: &Element) -> bool {
+    let text = review::plain_text(paragraph);
+    let columns: Vec<_> = text.split('\t').map(str::trim).filter(|it| !it.is_empty()).collect();
+    columns.windows(2).any(|it| it[0].ends_with(char::is_numeric) && it[1].starts_with(char::is_numeric))
 }
 
 /// Returns the images in a drawing, except those in its text boxes.

@@ -60,6 +60,13 @@ pub(super) fn tex(element: &Element, omitted: [&str; 2]) -> String {
         "groupChr" => accent(value("chr", "⏟"), side),
         "bar" => format!("\\{side}line{{{}}}", part("e")),
         "limLow" | "limUpp" => format!("\\{side}set{{{}}}{{{}}}", part("lim"), part("e")),
+        "borderBox"
+            if ["strikeH", "strikeV", "strikeBLTR", "strikeTLBR"]
+                .iter()
+                .any(|it| option(it).is_some_and(is_on)) =>
+        {
+            format!("\\cancel{{{}}}", part("e"))
+        }
         "borderBox" => format!("\\boxed{{{}}}", part("e")),
         "phant" if option("show").is_some_and(|it| !is_on(it)) => String::new(),
         _ => element.children.iter().map(|it| tex(it, omitted)).collect(),

@@ -139,12 +139,12 @@ fn byline(element: &Element) -> Comment {
     Comment { author, time, imported: true, ..Comment::default() }
 }
 
-fn plain_text(element: &Element) -> String {
+pub(super) fn plain_text(element: &Element) -> String {
     let content: String = element.children.iter().map(plain_text).collect();
     match element.name() {
         "t" => element.text.clone(),
         "p" | "br" => content + "\n",
-        "tab" => " ".to_owned(),
+        "tab" => "\t".to_owned(),
         _ => content,
     }
 }
@@ -156,6 +156,12 @@ fn stored_size(thread: &ImportedThread, text: &str) -> usize {
 
 /// Compares two texts line by line, between the `cuts` at which they are known to correspond.
 fn differences(old: &str, new: &str, mut cuts: Vec<(usize, usize, char)>) -> Vec<Difference> {
+    // The marks of an omitted first row end up in the header, on the other side of the delimiter row.
+    let is_header = |rest: &str| {
+        let next = rest.lines().nth(1).unwrap_or_default();
+        next.contains('|') && next.contains('-') && next.chars().all(|it| "|-: ".contains(it))
+    };
+    cuts.retain(|cut| is_header(&old[cut.0..]) == is_header(&new[cut.1..]));
     cuts.sort_unstable();
     let (mut found, mut from, mut to, mut mark) = (Vec::<Difference>::new(), 0, 0, '\0');
     for (old_end, new_end, next) in cuts.into_iter().chain([(old.len(), new.len(), '\0')]) {

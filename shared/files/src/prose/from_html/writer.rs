@@ -212,6 +212,10 @@ impl HtmlWriter {
             .take_while(|(open, tag)| open.tag == **tag && space != "<br>")
             .count();
         let is_tight = space.is_empty() && self.has_words;
+        // A dollar sign before a digit does not end an equation.
+        if is_tight && html.starts_with(char::is_numeric) && self.ends_with(&format!("$\"></{SOURCE_TAG}>")) {
+            self.html += &source("<!-- -->");
+        }
         let is_joined = is_tight && (kept < self.open.len() || ends_in_word(&self.html));
         self.close(kept, is_tight && (kept < wanted.len() || html.starts_with(char::is_alphanumeric)));
         let space = if space == "<br>" && self.is_in_line() { &source(space) } else { space };
