@@ -82,6 +82,7 @@ def files(call):
     call("delete_picture", "plan", image)
     copy = call("copy", "plan", body={"title": "Copy"})["id"]
     equal(call("rename_document", copy, body={"title": "Old"})["title"], "Old")
+    equal([it["id"] for it in call("list_references", "plan", link="Old.md")], [copy])
     call("read_document", copy, format_="info")
     equal(call("read_document", copy, format_="text"), "Tea on Friday")
     call("delete_document", copy)

@@ -77,7 +77,8 @@ def python(file, services):
         with AuthenticatedClient(services.urls[0], token) as client:
             response = module.sync_detailed(*path, client=client, **arguments)
         parsed = response.content.decode("latin1") if response.parsed is None else response.parsed
-        return response.status_code.value, parsed.to_dict() if hasattr(parsed, "to_dict") else parsed
+        plain = lambda value: value.to_dict() if hasattr(value, "to_dict") else value
+        return response.status_code.value, list(map(plain, parsed)) if isinstance(parsed, list) else plain(parsed)
 
     yield send
 
