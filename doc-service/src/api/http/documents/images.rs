@@ -63,6 +63,9 @@ pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
     // Access may have been revoked during the upload.
     service.auth.require_role(claims, id, AccessRole::Write).await?;
     let name = match (name, DocumentImage::from_bytes(&bytes)) {
+        (Some(name), _) if name.is_empty() || bytes.is_empty() => {
+            return Err(HttpError::bad_request("an attachment must have a name and cannot be empty"));
+        }
         (Some(name), _) => attachment_name(&name, &bytes),
         (None, Ok(image)) => image.name,
         (None, Err(bad @ InvalidImage::Unknown)) => return Err(HttpError::bad_request(bad)),
