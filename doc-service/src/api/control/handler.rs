@@ -15,7 +15,7 @@ use crate::runtime::announce::publish;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
 
-/// How long a request stays claimed. The first service instance to claim it handles it.
+/// Lifetime of a claim on a request. The first service instance to claim it handles it.
 const CLAIM_TTL: Duration = Duration::from_secs(10);
 
 /// Executes a request and publishes the reply, provided that this instance is the first to claim the request.

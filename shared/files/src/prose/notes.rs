@@ -37,7 +37,7 @@ pub struct Notes {
     pub pictures: BTreeMap<String, Vec<u8>>,
     /// Features that were not preserved.
     pub losses: Losses,
-    /// Where they were.
+    /// The locations of the losses.
     pub places: LossPlaces,
 }
 

@@ -56,7 +56,7 @@ pub struct Series {
     pub across: Option<Vec<Option<f64>>>,
     /// Number format of the values.
     pub format: Option<String>,
-    /// How the series is drawn.
+    /// The series' drawing style.
     pub kind: ChartKind,
     /// True if the points have data labels.
     pub has_labels: bool,
