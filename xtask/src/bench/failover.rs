@@ -1,12 +1,12 @@
 //! Measures failover after a primary is killed, and the cost of QUORUM writes.
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use super::{RUNTIME_EXAMPLE, run_example};
+use super::run_example;
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let json = run_example("failover", RUNTIME_EXAMPLE)?;
-    let saved = run_example("failover_save_latency", &["-p", "doc-service", "--bins"])?;
+    let json = run_example("failover")?;
+    let saved = run_example("failover_save_latency")?;
     let saved_ms = json_metric(&saved, "failover_save_latency_ms")?;
     let most_ms = json_metric(&saved, "failover_save_latency_max_ms")?;
     let (ours, redis) = (json_metric(&json, "ours_ms")?, json_metric(&json, "redis_ms")?);

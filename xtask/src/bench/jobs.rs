@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{Run, cargo_command};
+use crate::child::Run;
 use crate::repository::profile_dir;
 use crate::{ecosystem, test};
 
@@ -12,7 +12,6 @@ use crate::{ecosystem, test};
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     ecosystem::install()?;
     let valkey = test::install_from_conda_forge("valkey-server", "9.1")?.join("valkey-server");
-    cargo_command("build --release -p cluster --bins --example lost_jobs").run()?;
     let mut run = Command::new(profile_dir("release").join("examples/lost_jobs"));
     run.arg(rounds.to_string()).env("RUSTIDOCS_OTHER_SERVER", valkey);
     let json = run.read()?;

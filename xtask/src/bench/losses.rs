@@ -1,11 +1,11 @@
 //! Counts acknowledged writes that are lost when a process is stopped.
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use super::{RUNTIME_EXAMPLE, run_example};
+use super::run_example;
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let json = run_example("losses", RUNTIME_EXAMPLE)?;
+    let json = run_example("losses")?;
     let row = |case: &str, level: &str, what: &str, most: Option<f64>| {
         let (lost, redis) =
             (json_metric(&json, &format!("{case}_{level}"))?, json_metric(&json, &format!("{case}_redis"))?);

@@ -1,11 +1,11 @@
 //! Measures slot migration under load.
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use super::{RUNTIME_EXAMPLE, run_example};
+use super::run_example;
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let json = run_example("moving", RUNTIME_EXAMPLE)?;
+    let json = run_example("moving")?;
     let of = |name: &str| json_metric(&json, name);
     let (stream, cli, redis) = (of("stream_s")?, of("cli_s")?, of("redis_s")?);
     let seen = |what: &str, value: f64, most: f64| {

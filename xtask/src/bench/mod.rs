@@ -47,20 +47,20 @@ use crate::child::{Run, cargo_command};
 use crate::repository::profile_dir;
 use crate::setup;
 
-/// All benchmarks, in run order.
-const PARTS: [(&str, Measure); 12] = [
-    ("node", node::measure),
-    ("encryption", encryption::measure),
-    ("documents", |_| documents::measure()),
-    ("service", service::measure),
-    ("sheets", sheets::measure),
-    ("storage", |_| storage::measure()),
-    ("window", |_| desktop::measure()),
-    ("failover", |_| failover::measure()),
-    ("losses", |_| losses::measure()),
-    ("jobs", jobs::measure),
-    ("moving", |_| migration::measure()),
-    ("publish", |_| publish::measure()),
+/// All benchmarks in run order, each with the cargo targets that it needs besides the node.
+const PARTS: [(&str, &str, Measure); 12] = [
+    ("node", "", node::measure),
+    ("encryption", "", encryption::measure),
+    ("documents", "--bin rustidocs-server --example load", |_| documents::measure()),
+    ("service", "--bin rustidocs-server --example load", service::measure),
+    ("sheets", "--bin rustidocs-server", sheets::measure),
+    ("storage", "--bin rustidocs-server", |_| storage::measure()),
+    ("window", "--example frames", |_| desktop::measure()),
+    ("failover", "--bin rustidocs-server --example failover*", |_| failover::measure()),
+    ("losses", "--example losses", |_| losses::measure()),
+    ("jobs", "--example lost_jobs", jobs::measure),
+    ("moving", "--example moving", |_| migration::measure()),
+    ("publish", "--example publish", |_| publish::measure()),
 ];
 
 /// Runs a benchmark for a number of rounds.
@@ -69,15 +69,12 @@ type Measure = fn(usize) -> Result<Vec<report::ReportSection>, String>;
 /// Number of rounds for comparative benchmarks.
 const ROUNDS: usize = 5;
 
-/// Cargo arguments for building an example of the runtime crate.
-const RUNTIME_EXAMPLE: &[&str] = &["-p", "rustidocs-runtime", "--features", "testing"];
-
 /// Runs the named benchmarks (all [`PARTS`] by default) and writes the report. With `--short`, runs a single
 /// round and prints the report without saving it.
 pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     let (options, parts): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|word| word.starts_with("--"));
-    let names = PARTS.map(|(name, _)| name);
+    let names = PARTS.map(|(name, ..)| name);
     if let Some(unknown) = parts.iter().find(|part| !names.contains(part)) {
         return Err(format!("unknown benchmark: {unknown} (available: {})", names.join(", ")));
     }
@@ -86,28 +83,20 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
         ["--short"] => 1,
         _ => return Err(format!("unknown option: {} (available: --short)", options.join(" "))),
     };
-    let parts = if parts.is_empty() { names.to_vec() } else { parts };
+    let selected = PARTS.iter().filter(|(name, ..)| parts.is_empty() || parts.contains(name));
     setup::install_system_packages(setup::Purpose::Test)?;
-    let mut build = cargo_command("build --release --bins --example floor");
-    if parts.contains(&"window") {
-        build.arg("--examples");
-    } else if parts.iter().all(|part| ["node", "encryption", "jobs"].contains(part)) {
-        build.args(["-p", "cluster"]);
-    } else if parts == ["sheets"] || parts == ["storage"] {
-        build.args(["-p", "cluster", "-p", "doc-service"]);
-    } else {
-        build.args(["--example", "load", "-p", "cluster", "-p", "doc-service"]);
-    }
-    build.run()?;
+    // Selecting targets instead of packages, always with an example, gives every run the same features, so
+    // no dependency is compiled twice.
+    let targets = selected.clone().flat_map(|(_, targets, _)| targets.split_whitespace());
+    cargo_command("build --release --bin rustidocs-node --example floor").args(targets).run()?;
     let mut sections = Vec::new();
-    for (_, measure) in PARTS.iter().filter(|(name, _)| parts.contains(name)) {
+    for (.., measure) in selected {
         sections.extend(measure(rounds)?);
     }
     report::publish(&sections, rounds == ROUNDS)
 }
 
-/// Builds and runs an example, and returns its output.
-fn run_example(name: &str, words: &[&str]) -> Result<String, String> {
-    cargo_command("build --release --example").arg(name).args(words).run()?;
+/// Runs an example and returns its output.
+fn run_example(name: &str) -> Result<String, String> {
     Command::new(profile_dir("release").join("examples").join(name)).read()
 }

@@ -1,11 +1,11 @@
 //! Measures the cluster-wide cost of a published message.
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use super::{RUNTIME_EXAMPLE, run_example};
+use super::run_example;
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let json = run_example("publish", RUNTIME_EXAMPLE)?;
+    let json = run_example("publish")?;
     let mut rows = Vec::new();
     for pipeline in [1, 16] {
         let of = |name: &str| json_metric(&json, &format!("{name}_{pipeline}"));
