@@ -119,9 +119,7 @@ fn dispatch(
                 (scope.cell(&at)?, scope.sheet.rows().frozen_count() + scope.sheet.cols().frozen_count() > 0);
             let (rows, cols) =
                 if is_frozen { (0, 0) } else { (at.row.max(usize::from(at.col == 0)), at.col) };
-            if rows.max(cols) > FROZEN_LINES_MAX {
-                return Err(EditError::TooLarge.into());
-            }
+            EditError::check_limit(rows.max(cols), FROZEN_LINES_MAX)?;
             let both = [SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)];
             return Ok(document.apply_actions(&sheet, &both)?.into());
         }

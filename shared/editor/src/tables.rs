@@ -180,9 +180,7 @@ fn sort(
     data: CellRange,
     by: &[SortBy],
 ) -> Result<SheetAction, CommandRejection> {
-    if by.len() > SORT_KEYS_MAX {
-        return Err(EditError::TooLarge.into());
-    }
+    EditError::check_limit(by.len(), SORT_KEYS_MAX)?;
     user.bounds.check_cells(data.rows().saturating_mul(by.len()))?;
     let key = |by: &SortBy| {
         let col = scope.index(Axis::Col, &by.col)?;
@@ -260,9 +258,7 @@ fn fit_columns(
     scope: &SheetScope<'_>,
     widths: &[(Index, f64)],
 ) -> Result<Vec<SheetAction>, CommandRejection> {
-    if widths.len() > FITTED_COLS_MAX {
-        return Err(EditError::TooLarge.into());
-    }
+    EditError::check_limit(widths.len(), FITTED_COLS_MAX)?;
     let resize = |(col, text): &(Index, f64)| {
         let width = if *text > 0.0 {
             text.clamp(FITTED_WIDTH_MIN, FITTED_WIDTH_MAX)

@@ -162,9 +162,7 @@ pub fn replace(
     places: &[Range<usize>],
     with: &str,
 ) -> Result<Vec<Vec<u8>>, CommandRejection> {
-    if places.len().saturating_mul(with.len()) > LONG_MESSAGE_BYTES_MAX {
-        return Err(EditError::TooLarge.into());
-    }
+    EditError::check_limit(places.len().saturating_mul(with.len()), LONG_MESSAGE_BYTES_MAX)?;
     if let Some(view) = view {
         return Ok(Vec::from_iter(document.replace_rich(view, places, with)?));
     }

@@ -63,9 +63,7 @@ impl Values {
     /// Returns [`EditError::TooLarge`] if there are too many pages or their images are too large.
     pub fn paginate(&self, workbook: &Workbook, sheet: &Sheet) -> Result<Vec<PrintedPage>, EditError> {
         let (setup, range) = (sheet.properties().page, self.print_area(workbook, sheet));
-        if range.rows() > LINES_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(range.rows(), LINES_MAX)?;
         let rows = visible_lines(sheet, Axis::Row, range.first_row, range.last_row);
         let cols = visible_lines(sheet, Axis::Col, range.first_col, range.last_col);
         let paper = paper_size(setup);
@@ -93,9 +91,7 @@ impl Values {
             .unwrap_or_default();
         let (downs, acrosses) =
             (split(&rows, room[1] / scale - length(&titles)), split(&cols, room[0] / scale));
-        if downs.len() * acrosses.len() > PRINTED_PAGES_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(downs.len() * acrosses.len(), PRINTED_PAGES_MAX)?;
         let (pictures, mut bytes, mut pages) = (self.chart_images(workbook, sheet, range), 0, Vec::new());
         for (cols, rows) in acrosses.iter().flat_map(|cols| downs.iter().map(move |rows| (cols, rows))) {
             let titles =

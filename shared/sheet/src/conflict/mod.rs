@@ -129,9 +129,7 @@ impl SheetDocument {
     /// if there are more than [`CONFLICTS_LISTED_MAX`] ids, or [`EditError::Broken`] if the document is
     /// corrupt.
     pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<SheetEdit, EditError> {
-        if ids.len() > CONFLICTS_LISTED_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(ids.len(), CONFLICTS_LISTED_MAX)?;
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
         let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
         let kept = Vec::from_iter(

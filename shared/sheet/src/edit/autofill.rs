@@ -29,9 +29,7 @@ impl SheetDocument {
     ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let (from, into) = (trim_to_content(here, from), trim_to_content(here, into));
-        if into.cell_count() > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(into.cell_count(), SHEET_CELLS_MAX)?;
         let down = (into.first_row, into.last_row) != (from.first_row, from.last_row);
         let (axis, other_axis) = if down { (Axis::Row, Axis::Col) } else { (Axis::Col, Axis::Row) };
         let lines = |axis, first: usize, end: usize| match axis {

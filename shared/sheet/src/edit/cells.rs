@@ -60,9 +60,7 @@ impl SheetDocument {
         if !self.has_recorded_deletion(here.id(), &WriteTarget::Cell(stored.clone())) {
             return Ok(None);
         }
-        if text.len() > CELL_TEXT_BYTES_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(text.len(), CELL_TEXT_BYTES_MAX)?;
         let typed = interpret_for_format(format, text, CellInput::parse(text, self.workbook.input_context()));
         let style = match &typed {
             CellInput::Number(number, written) => {
@@ -122,9 +120,7 @@ impl SheetDocument {
         typed: &[(Position, &str)],
         exact: Vec<(Position, CellInput)>,
     ) -> Result<SheetEdit, EditError> {
-        if rows.count > SHEET_LINES_AT_ONCE_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(rows.count, SHEET_LINES_AT_ONCE_MAX)?;
         let here = self.sheet(sheet)?;
         if rows.at.max(here.used_extent().0) + rows.count > here.rows.len() {
             return Err(EditError::Beyond);

@@ -136,9 +136,7 @@ impl PasteTarget {
         let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };
         let fills = mode == PasteMode::Formats || height.is_multiple_of(rows) && width.is_multiple_of(cols);
         let (height, width) = if fills { (height.max(rows), width.max(cols)) } else { (rows, cols) };
-        if height.saturating_mul(width) > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(height.saturating_mul(width), SHEET_CELLS_MAX)?;
         let tiles =
             (0..height).step_by(rows).flat_map(|row| (0..width).step_by(cols).map(move |col| (row, col)));
         // Content beyond the last row is rejected when it is written.
@@ -190,9 +188,7 @@ impl SheetDocument {
     pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let range = trim_to_content(here, range);
-        if range.cell_count() > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(range.cell_count(), SHEET_CELLS_MAX)?;
         let rows: Vec<usize> = here.rows.unfiltered_positions(range.first_row..range.last_row + 1).collect();
         let places = rows
             .iter()
@@ -288,9 +284,10 @@ impl SheetDocument {
         let content =
             |n| copied.results.get(&n).filter(|_| mode == PasteMode::Values).unwrap_or(&copied.cells[n].0);
         check_length((0..copied.cells.len()).map(content), target.tiles.len())?;
-        if target.tiles.len() * copied.merges.len() > SHEET_MERGES_MAX.saturating_sub(here.merges.len()) {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(
+            target.tiles.len() * copied.merges.len(),
+            SHEET_MERGES_MAX.saturating_sub(here.merges.len()),
+        )?;
         let origin = self.workbook.sheet(&copied.sheet).filter(|it| it.id() != here.id()).map(Sheet::name);
         let (mut typed, mut styles, mut merges) = (Vec::new(), Vec::new(), Vec::new());
         for &tile in &target.tiles {

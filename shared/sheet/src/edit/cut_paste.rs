@@ -129,9 +129,7 @@ impl SheetDocument {
         {
             return Err(EditError::Filtered);
         }
-        if cut.rows.len().saturating_mul(cut.cols.len()) > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(cut.rows.len().saturating_mul(cut.cols.len()), SHEET_CELLS_MAX)?;
         let ids = |lines: &Dimension, first: usize, cut: &[Arc<str>]| {
             let id =
                 |(n, old): (usize, &Arc<str>)| Some((old.clone(), Arc::from(lines.id(lines.at(first + n)?))));

@@ -39,9 +39,7 @@ impl SheetDocument {
         if at >= lines.len() || (at < filled && filled + count > lines.len()) {
             return Err(EditError::Beyond);
         }
-        if count > SHEET_LINES_AT_ONCE_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(count, SHEET_LINES_AT_ONCE_MAX)?;
         let end = filled.max(self.referenced_axis_len(sheet, axis));
         let before = lines.at(at).filter(|_| at < end);
         let mut edit = self.begin();
@@ -222,9 +220,7 @@ impl SheetDocument {
         axis: Axis,
         count: usize,
     ) -> Result<SheetEdit, EditError> {
-        if count > FROZEN_LINES_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(count, FROZEN_LINES_MAX)?;
         let mut edit = self.begin();
         self.freeze_in_edit(&mut edit, sheet, axis, count)?;
         Ok(edit)
@@ -317,9 +313,7 @@ impl SheetDocument {
     ) -> Result<Vec<DimensionKey>, EditError> {
         let lines = self.sheet(sheet)?.dimension(axis);
         let end = at.saturating_add(count).min(lines.len());
-        if end.saturating_sub(at) > SHEET_LINES_AT_ONCE_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(end.saturating_sub(at), SHEET_LINES_AT_ONCE_MAX)?;
         Ok((at..end).filter_map(|position| lines.at(position)).collect())
     }
 

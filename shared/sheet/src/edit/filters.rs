@@ -38,9 +38,8 @@ impl SheetDocument {
         places.sort_unstable();
         // Only a limited number of hidden row ranges can be sent to web clients.
         let runs = places.chunk_by(|one, other| one + 1 == *other).count();
-        if hidden.len() > SHEET_LINES_AT_ONCE_MAX || runs > SHEET_SIZE_RUNS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(hidden.len(), SHEET_LINES_AT_ONCE_MAX)?;
+        EditError::check_limit(runs, SHEET_SIZE_RUNS_MAX)?;
         let header = filter.map(|filter| {
             let (first, last) = filter.cols;
             (filter.header, format!("{},{}", cols.id(first), cols.id(last)))

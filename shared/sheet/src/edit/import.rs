@@ -323,9 +323,10 @@ impl SheetDocument {
                 continue;
             }
             let attributes = if range.axis == Axis::Row { &mut rows } else { &mut cols };
-            if attributes.len() + looks.len() + range.count > 2 * SHEET_LINES_AT_ONCE_MAX {
-                return Err(EditError::TooLarge);
-            }
+            EditError::check_limit(
+                attributes.len() + looks.len() + range.count,
+                2 * SHEET_LINES_AT_ONCE_MAX,
+            )?;
             let lines = here.dimension(range.axis);
             for line in (range.at..range.at.saturating_add(range.count)).map_while(|at| lines.at(at)) {
                 let id = lines.id(line);
@@ -372,9 +373,7 @@ impl SheetDocument {
         from: &ImportedSheet,
         styles: &[Arc<str>],
     ) -> Result<Entries, EditError> {
-        if from.styles.len() > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(from.styles.len(), SHEET_CELLS_MAX)?;
         let here = self.sheet(sheet)?;
         let entry = |(at, style): &(super::Position, usize)| {
             let key = here.key_at(at.row, at.col)?;
@@ -385,9 +384,7 @@ impl SheetDocument {
 
     /// Returns the map entries for the cells, and the number of formulas that cannot be stored.
     fn cell_entries(&self, sheet: &str, cells: &[ImportedCell]) -> Result<(Entries, usize), EditError> {
-        if cells.len() > SHEET_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(cells.len(), SHEET_CELLS_MAX)?;
         let here = self.sheet(sheet)?;
         let (mut entries, mut refused) = (Entries::with_capacity(cells.len()), 0);
         for ImportedCell { at, value, formula } in cells {

@@ -21,9 +21,7 @@ impl SheetDocument {
     pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
-        if range.cell_count() > MERGED_CELLS_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(range.cell_count(), MERGED_CELLS_MAX)?;
         let first = range.top_left();
         let kept = non_empty_cells(here, range).first().copied();
         let mut edit = match kept.filter(|kept| *kept != first) {

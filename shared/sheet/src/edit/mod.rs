@@ -115,6 +115,17 @@ pub enum EditError {
     Broken(#[from] EnginePanic),
 }
 
+impl EditError {
+    /// Checks a size or count against its limit.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`EditError::TooLarge`] if `size` exceeds `max`.
+    pub fn check_limit(size: usize, max: usize) -> Result<(), EditError> {
+        if size > max { Err(EditError::TooLarge) } else { Ok(()) }
+    }
+}
+
 impl SheetDocument {
     pub(crate) fn sheet(&self, id: &str) -> Result<&Sheet, EditError> {
         self.workbook.sheet(id).ok_or(EditError::NoSheet)

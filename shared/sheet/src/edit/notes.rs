@@ -25,9 +25,7 @@ impl SheetDocument {
         author: &str,
         text: &str,
     ) -> Result<SheetEdit, EditError> {
-        if text.len() > NOTE_BYTES_MAX {
-            return Err(EditError::TooLarge);
-        }
+        EditError::check_limit(text.len(), NOTE_BYTES_MAX)?;
         let here = self.sheet(sheet)?;
         let cell = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
         let author = Collaborator::new(author, None).name;
