@@ -62,8 +62,8 @@ fn formats_follow_the_viewport_and_edits() {
 fn rules_read_cells_outside_the_viewport() {
     let mut document = countdown(200, "=IF(A?=3,NA(),A?*2)");
     document.enter_input(FIRST_SHEET, at("D1"), "=SEQUENCE(100)").unwrap();
-    document.define_named_formula("Balance", "=A1:A200").unwrap();
-    document.define_named_formula("Last", "=MATCH(0.5,Balance,-1)").unwrap();
+    document.define_name(FIRST_SHEET, "Balance", "=A1:A200").unwrap();
+    document.define_name(FIRST_SHEET, "Last", "=MATCH(0.5,Balance,-1)").unwrap();
     for formula in [
         "=A51=102",
         "=ISNA($B99)",
@@ -103,7 +103,7 @@ fn names_have_the_same_values_as_their_definitions() {
     ] {
         let [named, inline] = ["Total", definition].map(|formula| {
             let mut document = countdown(4, &format!("={formula}"));
-            document.define_named_formula("Total", &format!("={definition}")).unwrap();
+            document.define_name(FIRST_SHEET, "Total", &format!("={definition}")).unwrap();
             let mut evaluator = evaluator(&document);
             ["3", "2.5", "=1/0"].map(|text| {
                 let edit = document.enter_input(FIRST_SHEET, at("A2"), text).unwrap();

@@ -121,7 +121,7 @@ fn values_are_recalculated_when_dependencies_change() {
     let edit = fixture.document.insert_dimension(&data, Axis::Row, 0, 3).unwrap();
     fixture.apply_edit(edit);
     assert_eq!(fixture.displayed("A1"), "8");
-    let edit = fixture.document.define_named_formula("Tax", "=A1").unwrap();
+    let edit = fixture.document.define_name(FIRST_SHEET, "Tax", "=A1").unwrap();
     fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A3", "=Tax*10+1");
     assert_eq!(fixture.displayed("A3"), "81");
@@ -167,7 +167,7 @@ fn indirect_function_resolves_sheet_names() {
 #[test]
 fn named_functions_are_rewritten_like_other_formulas() {
     let mut fixture = Fixture::new();
-    let edit = fixture.document.define_named_formula("Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
+    let edit = fixture.document.define_name(FIRST_SHEET, "Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
     fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A1", "=Shown(0.1+0.2)");
     assert_eq!(fixture.displayed("A1"), "is 0.3");

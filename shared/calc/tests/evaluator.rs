@@ -8,6 +8,7 @@ use rustidocs_calc::value::LIMIT_ERROR;
 use rustidocs_calc::{CalcStatus, EvaluatorClient, Program, VisibleCells};
 use rustidocs_runtime::testing::binary::{SERVER, workspace_binary};
 use rustidocs_runtime::testing::wait;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::style::rules::{Rule, Test};
 use rustidocs_sheet::{CellRange, Position, SheetDocument, Style};
 use shared::limits::ENGINES_KEPT_MAX;
@@ -216,8 +217,8 @@ fn rule_over_the_limit_affects_neither_values_nor_other_rules() {
 #[test]
 fn aggregate_in_a_name_runs_once_and_only_on_demand() {
     let mut fixture = Fixture::with_program(limited_program());
-    fixture.document.define_named_formula("Last", "=MATCH(0.5,A1:A1900,-1)").unwrap();
-    fixture.document.define_named_formula("Huge", "=SUM(EXPAND(1,1000000,16000,0))").unwrap();
+    fixture.document.define_name(FIRST_SHEET, "Last", "=MATCH(0.5,A1:A1900,-1)").unwrap();
+    fixture.document.define_name(FIRST_SHEET, "Huge", "=SUM(EXPAND(1,1000000,16000,0))").unwrap();
     fixture.fill_column(0, &Vec::from_iter((1..=1900).rev().map(|number| number.to_string())));
     fixture.fill_column(1, &vec!["=IF(ROW()>0,Last-ROW(),Huge)".to_owned(); 2100]);
     assert_eq!(fixture.displayed(99, 1), "1800");

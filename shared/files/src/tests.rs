@@ -82,7 +82,7 @@ fn document_round_trips_through_xlsx() {
         ours.group_dimension(FIRST_SHEET, grouped, true).unwrap();
     }
     ours.collapse_dimension(FIRST_SHEET, lines(Axis::Row, 11, 1), true).unwrap();
-    ours.define_named_formula("price", "=Sheet1!A1").unwrap();
+    ours.define_name(FIRST_SHEET, "price", "=Sheet1!A1").unwrap();
     ours.freeze_dimension(FIRST_SHEET, Axis::Row, 1).unwrap();
     ours.write_note(FIRST_SHEET, at("A1"), "Ana", "Is this < 2?\nYes").unwrap();
 

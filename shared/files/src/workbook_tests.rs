@@ -189,9 +189,9 @@ fn defined_names_support_constants_formulas_and_sheet_scope() {
                  | C5 =SUM(INDIRECT(\"Block\")) → 30 | H2 =Block+1 → 21 | C6 =_xlfn.LET(_xlpm.vat,2,_xlpm.vat) → 2";
     let mut document =
         open_and_verify(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
-    document.define_named_formula("Vat", "=0.25").unwrap();
+    document.define_name(FIRST_SHEET, "Vat", "=0.25").unwrap();
     assert_eq!(input_and_value(&document, "C1").1, CalcValue::Number(25.0));
-    document.define_named_formula("Vat", "=Vat+Vat").unwrap();
+    document.define_name(FIRST_SHEET, "Vat", "=Vat+Vat").unwrap();
     assert!(matches!(input_and_value(&document, "C1").1, CalcValue::Error(_)));
 }
 
@@ -387,7 +387,7 @@ fn loan_template_shows_the_imported_values_and_its_formats() {
         let rows: String = (1..=720).rev().map(|number| format!("{number}\t").repeat(10) + "\n").collect();
         loan.paste_text(FIRST_SHEET, range("A1", "A1"), &rows).unwrap();
         loan.enter_inputs(FIRST_SHEET, &[(at("L1"), "=1+2"), (at("A720"), "0")]).unwrap();
-        loan.define_named_formula("Last", "=MATCH(0.5,A1:A720,-1)").unwrap();
+        loan.define_name(FIRST_SHEET, "Last", "=MATCH(0.5,A1:A720,-1)").unwrap();
         for number in 0..rules {
             let (formula, bold) = (format!("=ROW()>Last+{number}"), Style { bold: true, ..Style::default() });
             let rule = Rule::from_input(Test::Formula, &[&formula], bold, &Default::default()).unwrap();

@@ -9,18 +9,8 @@ use crate::{NAMES, SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
     /// Defines a name for a range, constant, formula or `LAMBDA`. The name has the same meaning in every
-    /// cell. An empty formula deletes the name.
-    ///
-    /// # Errors
-    ///
-    /// Same as [`Self::define_name`].
-    pub fn define_named_formula(&mut self, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
-        let first = self.workbook.sheets().first().ok_or(EditError::NoSheet)?.id().clone();
-        self.define_name(&first, name, formula)
-    }
-
-    /// Like [`define_named_formula`](Self::define_named_formula), but unqualified references refer to the
-    /// given sheet. If the name refers to a table, the table is kept and its range is updated.
+    /// cell. Unqualified references refer to the given sheet. An empty formula deletes the name. If the name
+    /// refers to a table, the table is kept and its range is updated.
     ///
     /// # Errors
     ///

@@ -192,7 +192,7 @@ fn references_are_updated_when_cells_are_cut_and_pasted() {
         fixture.enter(cell, text);
     }
     fixture.document.enter_input(&other, at("A1"), "=Sheet1!A3").unwrap();
-    fixture.document.define_named_formula("Rate", "=A1").unwrap();
+    fixture.document.define_name(FIRST_SHEET, "Rate", "=A1").unwrap();
     let of_other = |fixture: &Fixture| {
         let workbook = fixture.document.workbook();
         let sheet = workbook.sheet(&other).unwrap();

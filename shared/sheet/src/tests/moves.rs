@@ -56,7 +56,7 @@ fn broken_range_is_reported_until_resolved() {
     let mut all = users_with_rows("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 1).unwrap();
     all[1].enter_input(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
-    all[1].define_named_formula("amounts", "=Sheet1!A1:A3").unwrap();
+    all[1].define_name(FIRST_SHEET, "amounts", "=Sheet1!A1:A3").unwrap();
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
         assert_eq!(conflicts(&mut all), ["A4 A1:A2 A1:A3"]);
         resolve(&mut all[0], keep);
