@@ -6,7 +6,7 @@ use std::ops::Range;
 ///
 /// Offsets are found by binary search over the entries with a custom size, so a million-row sheet has no
 /// extra cost.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Axis {
     count: usize,
     size: f64,

@@ -43,7 +43,7 @@ pub struct Workbook {
 }
 
 /// One sheet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Sheet {
     pub(super) id: SheetId,
     pub(super) given_name: String,
@@ -217,34 +217,7 @@ impl Workbook {
 
 impl Sheet {
     pub(super) fn new(id: SheetId) -> Sheet {
-        Sheet {
-            id,
-            given_name: String::new(),
-            name: String::new(),
-            order: 0.0,
-            locale: Locale::default(),
-            rows: Dimension::new(Axis::Row),
-            cols: Dimension::new(Axis::Col),
-            cells: CellMap::default(),
-            styles: CellMap::default(),
-            parsed_styles: StyleCache::default(),
-            row_styles: BTreeMap::new(),
-            col_styles: BTreeMap::new(),
-            whole_style: None,
-            merges: BTreeMap::new(),
-            placed_merges: Merges::default(),
-            merged: Merges::default(),
-            kept_rules: BTreeMap::new(),
-            rules: Vec::new(),
-            repeated: RangeValuesCache::default(),
-            taken_formats: InheritedFormatCache::default(),
-            notes: BTreeMap::new(),
-            own_filter: None,
-            charts: BTreeMap::new(),
-            tables: Vec::new(),
-            table_tags: BTreeMap::new(),
-            properties: super::SheetProperties::default(),
-        }
+        Sheet { id, rows: Dimension::new(Axis::Row), cols: Dimension::new(Axis::Col), ..Sheet::default() }
     }
 
     /// Returns the sheet id.

@@ -50,7 +50,7 @@ pub struct Grid {
 impl Default for Grid {
     fn default() -> Grid {
         Grid {
-            model: RefCell::default(),
+            model: RefCell::new(Model::empty()),
             layouts: RefCell::default(),
             on_event: RefCell::default(),
             point: RefCell::default(),

@@ -111,7 +111,7 @@ pub struct PeerSelection {
 }
 
 /// Everything the grid needs to draw a frame.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Model {
     /// Positions and sizes of the rows.
     pub rows: Axis,
@@ -158,34 +158,12 @@ pub struct Model {
     pub locale: Locale,
 }
 
-impl Default for Model {
-    fn default() -> Model {
-        Model {
-            rows: Axis::new(0, ROW_HEIGHT, []),
-            cols: Axis::new(0, COLUMN_WIDTH, []),
-            cells: HashMap::new(),
-            merges: Merges::default(),
-            used: Position::default(),
-            spanned_rows: 0,
-            selection: Selection::default(),
-            more: Default::default(),
-            hides_grid: false,
-            pointed: None,
-            referred: Vec::new(),
-            tabbed: None,
-            notes: BTreeMap::new(),
-            commented: BTreeSet::new(),
-            hovered: None,
-            choosable: false,
-            cut: None,
-            peers: Vec::new(),
-            marks: Decorations::default(),
-            locale: Locale::default(),
-        }
-    }
-}
-
 impl Model {
+    /// Creates a model with no rows or columns, and the default cell size.
+    pub(super) fn empty() -> Model {
+        Model { rows: Axis::new(0, ROW_HEIGHT, []), cols: Axis::new(0, COLUMN_WIDTH, []), ..Model::default() }
+    }
+
     /// The number of rows and columns.
     pub fn size(&self) -> Position {
         Position { row: self.rows.count(), col: self.cols.count() }

@@ -29,9 +29,10 @@ use super::sort_log::SortLog;
 use crate::key;
 
 /// Rows or columns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 pub enum Axis {
     /// Rows.
+    #[default]
     #[serde(rename = "rows")]
     Row,
     /// Columns.
@@ -64,7 +65,7 @@ pub struct DimensionProperties {
 }
 
 /// All rows or all columns of a sheet.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Dimension {
     axis: Axis,
     /// Non-numeric ids. The key of each id is derived from its index.
@@ -134,24 +135,7 @@ impl Axis {
 
 impl Dimension {
     pub(crate) fn new(axis: Axis) -> Dimension {
-        let mut lines = Dimension {
-            axis,
-            ids: Vec::new(),
-            named: HashMap::new(),
-            attributes: BTreeMap::new(),
-            frozen: BTreeSet::new(),
-            filters: BTreeMap::new(),
-            outline: Outline::default(),
-            sorts: Arc::default(),
-            moves: Arc::default(),
-            growth_marks: BTreeMap::new(),
-            own: None,
-            placed: Vec::new(),
-            tail: 0..0,
-            skipped: 0,
-
-            order: Arc::default(),
-        };
+        let mut lines = Dimension { axis, ..Dimension::default() };
         lines.set_order(std::iter::empty());
         lines
     }
