@@ -35,20 +35,16 @@ const READ_BUFFER_BYTES: usize = 512;
 const WRITE_BUFFER_BYTES: usize = 16 * 1024;
 
 /// Query parameters.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct JoinQuery {
     /// `saved=1`: report which of the client's edits are saved.
-    #[serde(default)]
     saved: Switch,
     /// `access=1`: report the client's access to the document, initially and on every change.
-    #[serde(default)]
     access: Switch,
     /// `echo=1`: return the client's own edits once they have been published.
-    #[serde(default)]
     echo: Switch,
     /// `pulse=1`: enables heartbeats.
-    #[serde(default)]
     pulse: HeartbeatMode,
     /// The access token. Passed in the query because browsers cannot set headers on WebSocket requests.
     token: Option<String>,

@@ -9,6 +9,9 @@ use shared::limits::SHEET_SHOWN_MERGED_MAX;
 
 /// A visible cell. The cell is blank if `text` is omitted.
 #[serde_with::skip_serializing_none]
+#[serde_with::apply(
+    bool => #[serde(default, skip_serializing_if = "is_default")] #[cfg_attr(test, ts(as = "Option<_>"))]
+)]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct CellView {
@@ -22,39 +25,25 @@ pub struct CellView {
     pub typed: Option<String>,
     /// True if `typed` was omitted because it is too long. In that case, the content is only available
     /// through `select`.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub long: bool,
     /// `center` or `right`.
     #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub align: Align,
     /// True if the text is a number, which must not be truncated.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub number: bool,
     /// The decimal separator of an unformatted number. Only unformatted numbers can be rounded to fit their
     /// cell.
     pub decimal: Option<char>,
     /// True if the text is an error.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub error: bool,
     /// Bold text.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub bold: bool,
     /// Italic text.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub italic: bool,
     /// Underlined text.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub underline: bool,
     /// Strikethrough text.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub strike: bool,
     /// Text color, `#rrggbb`.
     pub color: Option<String>,
@@ -65,12 +54,8 @@ pub struct CellView {
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub vertical: VerticalAlign,
     /// True if long text wraps.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub wrap: bool,
     /// True if long text is scaled down to fit.
-    #[serde(default, skip_serializing_if = "is_default")]
-    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub shrink: bool,
     /// Borders, in the same format as in styles.
     #[serde(default, skip_serializing_if = "is_default")]

@@ -23,66 +23,51 @@ pub use super::shown_cell::CellView;
 use super::tables::TableUpdate;
 
 /// One message.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ViewUpdate {
     /// All sheets, in order.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sheets: Option<Vec<Tab>>,
     /// The visible part of the active sheet. Replaces all of the web client's cell state.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewportData>,
     /// Row and column sizes of the active sheet.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sizes: Option<Sizes>,
     /// Number of rows and columns in the used range, which ends at the last non-blank row and column.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub used: Option<[usize; 2]>,
     /// Visible cells that have changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub cells: Vec<CellView>,
     /// Notes on visible cells. If a message has `view` but omits this field, no visible cell has a note.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub cell_notes: Option<Vec<CellNote>>,
     /// All charts on the active sheet.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub charts: Option<Vec<ChartDescriptor>>,
     /// The active cell and its input text.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<ActiveCellContent>,
     /// The active cell's formatting, for the toolbar.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub tools: Option<ToolbarState>,
     /// The number format menu, in the user's locale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub formats: Vec<NumberFormatOption>,
     /// The active sheet's conditional formats.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub rules: Option<Vec<RuleView>>,
     /// Statistics for a multi-cell selection.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
     /// Cells to select in reply to `jump` and `find`: the active cell and the opposite corner.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub select: Option<[[usize; 2]; 2]>,
     /// The reply to `find`: the one-based index of the current match, the total number of matches, and the
     /// number of matches hidden from the user.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<[usize; 3]>,
     /// The reply to `replace`: the number of cells changed, and the number skipped because they are hidden
     /// from the user.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced: Option<[usize; 2]>,
     /// Defined names. Sent with `sheets`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<Vec<NamedRangeView>>,
     /// Everyone else who has the document open.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub people: Option<Vec<CollaboratorView>>,
     /// This user's color, as shown to collaborators. Sent with `people`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
     /// Table, row and column updates.
     #[serde(flatten)]
@@ -90,30 +75,25 @@ pub struct ViewUpdate {
     /// Progress of the user's actions.
     #[serde(flatten)]
     #[cfg_attr(test, ts(skip))]
+    #[serialize_always]
     pub progress: Option<ActionProgress>,
     /// Rejection reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub notes: Vec<NoticeView>,
     /// Copied cells, for the clipboard.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub copied: Option<ClipboardFormats>,
     /// The reply to `sync`, echoing the request's marker. At this point, the web client has received the
     /// results of all its earlier requests.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub synced: Option<u64>,
     /// The layout id, after rows, columns or sheets have moved.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub layout_id: Option<u64>,
     /// The unresolved conflicts of all sheets.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub conflicts: Option<Conflicts>,
     /// An opaque token that identifies the values sent to the web client so far. The client includes it in
     /// its commands.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<String>,
     /// The reply to `draft`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub draft: Option<RebasedDraft>,
 }
 
