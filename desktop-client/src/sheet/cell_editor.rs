@@ -139,13 +139,7 @@ impl CellEditor {
                 if mode.get() != Mode::Idle && take(key, modifiers) {
                     return glib::Propagation::Stop;
                 }
-                match outcome(mode.get(), key, modifiers) {
-                    Some(outcome) => {
-                        on_event(outcome);
-                        glib::Propagation::Stop
-                    }
-                    None => glib::Propagation::Proceed,
-                }
+                outcome(mode.get(), key, modifiers).map(&*on_event).is_some().into()
             });
             entry.add_controller(keys);
         }

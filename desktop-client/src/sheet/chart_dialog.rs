@@ -17,6 +17,7 @@ use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_label;
 use crate::ui::dialogs::{YES, confirm_on_return, form_dialog};
+use crate::ui::widgets::hbox;
 
 /// Returns a chart type's display name.
 pub fn kind_name(kind: ChartKind) -> &'static str {
@@ -138,10 +139,7 @@ impl Form {
             };
             button.connect_rgba_notify(record.clone());
             button.connect_sensitive_notify(record);
-            let both = gtk::Box::new(gtk::Orientation::Horizontal, 12);
-            both.append(&button);
-            both.append(&no_fill);
-            self.row(&name, &both);
+            self.row(&name, &hbox(12, &[&button, &no_fill]));
         }
     }
 

@@ -290,16 +290,10 @@ fn add_controllers(view: &ChartView) {
     view.add_controller(clicks);
 
     let motion = gtk::EventControllerMotion::new();
-    let weak = view.downgrade();
-    motion.connect_motion(move |_, x, y| {
-        if let Some(view) = weak.upgrade() {
-            view.set_cursor_from_name(Some(if view.is_on_resize_handle(x, y) {
-                "nwse-resize"
-            } else {
-                "move"
-            }));
-        }
+    let hover = weak::handler(view, |view, (x, y): (f64, f64)| {
+        view.set_cursor_from_name(Some(if view.is_on_resize_handle(x, y) { "nwse-resize" } else { "move" }));
     });
+    motion.connect_motion(move |_, x, y| hover((x, y)));
     view.add_controller(motion);
 
     let wheel = gtk::EventControllerScroll::new(gtk::EventControllerScrollFlags::BOTH_AXES);

@@ -11,7 +11,7 @@ use rustidocs_sheet::formula::convert::push_sheet_name;
 
 use crate::i18n::{interpolate, tr, trn};
 use crate::ui::adaptive::wrap_box;
-use crate::ui::widgets::scrolled_up_to;
+use crate::ui::widgets::{hbox, scrolled_up_to, truncated_label};
 
 /// The maximum length of a value on a button, in characters.
 const LABEL_CHARS_MAX: usize = 12;
@@ -86,10 +86,8 @@ impl ConflictBar {
             button
         };
         let sides = |ids: Vec<String>, restore: String, keep: String| {
-            let buttons = gtk::Box::builder().spacing(6).build();
-            buttons.append(&button(&restore, ConflictEvent::Resolve(ids.clone(), ConflictSide::Lost)));
-            buttons.append(&button(&keep, ConflictEvent::Resolve(ids, ConflictSide::Current)));
-            buttons
+            let restore = button(&restore, ConflictEvent::Resolve(ids.clone(), ConflictSide::Lost));
+            hbox(6, &[&restore, &button(&keep, ConflictEvent::Resolve(ids, ConflictSide::Current))])
         };
         let rows = gtk::Box::new(gtk::Orientation::Vertical, 4);
         for conflict @ Conflict { id, cell, moved, lost, current, .. } in &state.conflicts {
@@ -97,14 +95,11 @@ impl ConflictBar {
             place.add_css_class("flat");
             place.set_sensitive(cell.is_some());
             let sentence = describe_conflict(conflict);
-            let text = gtk::Label::builder()
-                .label(&sentence)
+            let text = truncated_label(&sentence)
                 .tooltip_text(&sentence)
-                .xalign(0.0)
                 .hexpand(true)
                 .single_line_mode(true)
                 .max_width_chars(SENTENCE_CHARS_MIN)
-                .ellipsize(pango::EllipsizeMode::End)
                 .build();
             let is_notice = moved.is_some() && lost.value.is_empty();
             let keep = match current.value.as_str() {

@@ -86,8 +86,8 @@ impl FormulaBar {
     }
 
     /// Calls `go` when the user enters a cell name.
-    pub fn connect_navigate(&self, go: impl Fn(&str) + 'static) {
-        self.name.connect_activate(move |entry| go(entry.text().as_str()));
+    pub fn connect_navigate(&self, go: impl Fn(String) + 'static) {
+        self.name.connect_activate(move |entry| go(entry.text().into()));
     }
 
     /// Marks the content as an invalid formula and shows the reason in a tooltip. `None` clears the error.

@@ -7,6 +7,8 @@ use gtk::{gdk, glib};
 use relm4::{RelmRemoveAllExt, gtk};
 use rustidocs_sheet::formula::functions::Function;
 
+use crate::ui::widgets::truncated_label;
+
 /// Gap between the help and the text it refers to, in pixels.
 const GAP: i32 = 4;
 
@@ -90,12 +92,7 @@ impl FunctionHelp {
 }
 
 fn label(markup: &str) -> gtk::Label {
-    gtk::Label::builder()
-        .label(markup)
-        .use_markup(true)
-        .xalign(0.0)
-        .ellipsize(gtk::pango::EllipsizeMode::End)
-        .build()
+    truncated_label(markup).use_markup(true).build()
 }
 
 fn escape_markup(text: &str) -> String {

@@ -27,7 +27,7 @@ use crate::session::{DocumentHandle, SendError};
 use crate::ui::comments::CommentTarget;
 use crate::ui::find_bar::FindBar;
 use crate::ui::weak;
-use crate::ui::widgets::append_all;
+use crate::ui::widgets::{append_all, hbox};
 
 /// Minimum interval between selection summary updates.
 const SUMMARY_WAIT: Duration = Duration::from_millis(120);
@@ -86,15 +86,10 @@ impl Component for SheetPage {
         let parts = SheetWidgets::new();
         let find = FindBar::new(tr("Find in sheet"));
         let replace = ReplaceBar::new(&find.bar);
-        root.append(parts.tools.widget());
-        let row = gtk::Box::default();
         parts.bar.widget().set_hexpand(true);
-        row.append(parts.bar.widget());
-        row.append(parts.tools.formula_buttons());
-        root.append(&row);
-        root.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
-        root.append(&find.bar);
-        root.append(replace.widget());
+        let row = hbox(0, &[parts.bar.widget(), parts.tools.formula_buttons()]);
+        let separator = gtk::Separator::new(gtk::Orientation::Horizontal);
+        append_all(&root, &[parts.tools.widget(), &row, &separator, &find.bar, replace.widget()]);
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
         let notice = BusyIndicator::opening();
         let indicators = notice.overlay_on(&cells);

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use gtk::prelude::*;
-use gtk::{gio, glib, pango};
+use gtk::{gio, glib};
 use relm4::gtk;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::{DocumentListView, Search, is_in_folder};
@@ -18,7 +18,7 @@ use shared::names::DocumentId;
 use super::accessible::{menu_button, with_accessible_name};
 use super::panel::{format_date_time, join_details, local_time};
 use super::weak;
-use super::widgets::{append_all, hbox, scrolled, vbox};
+use super::widgets::{append_all, hbox, scrolled, truncated_label, vbox};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, DocumentEntry, ListFilter};
@@ -426,15 +426,8 @@ fn row_for_widget<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBox
 }
 
 fn row(entry: DocumentEntry) -> Row {
-    let label = gtk::Label::builder()
-        .label(&entry.title)
-        .tooltip_text(&entry.title)
-        .xalign(0.0)
-        .hexpand(true)
-        .ellipsize(pango::EllipsizeMode::End)
-        .build();
-    let facts =
-        gtk::Label::builder().xalign(0.0).ellipsize(pango::EllipsizeMode::End).single_line_mode(true).build();
+    let label = truncated_label(&entry.title).tooltip_text(&entry.title).hexpand(true).build();
+    let facts = truncated_label("").single_line_mode(true).build();
     facts.set_css_classes(&["caption", "dim-label"]);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
     let offline: gtk::Image = with_accessible_name(tr("Available offline"));

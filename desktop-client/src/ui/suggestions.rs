@@ -1,10 +1,11 @@
 //! A list of completions that is operated from a text field.
 
 use gtk::prelude::*;
-use gtk::{gdk, glib, pango};
+use gtk::{gdk, glib};
 use relm4::gtk;
 
 use super::accessible::with_accessible_name;
+use super::widgets::truncated_label;
 
 /// Creates a hidden list. While it is visible, the keys in `field` select and activate its rows.
 pub(crate) fn list(field: &impl IsA<gtk::Widget>, name: &str) -> gtk::ListBox {
@@ -45,10 +46,5 @@ pub(crate) fn show(list: &gtk::ListBox, labels: impl IntoIterator<Item = impl In
 
 /// Creates a label that truncates long text.
 pub(crate) fn row_label(text: impl Into<glib::GString>) -> gtk::Label {
-    gtk::Label::builder()
-        .label(text)
-        .xalign(0.0)
-        .ellipsize(pango::EllipsizeMode::End)
-        .max_width_chars(40)
-        .build()
+    truncated_label(text).max_width_chars(40).build()
 }

@@ -1,7 +1,7 @@
 //! Helpers for building and drawing common widgets.
 
 use gtk::prelude::*;
-use gtk::{gdk, graphene, pango};
+use gtk::{gdk, glib, graphene, pango};
 use relm4::gtk;
 
 /// Creates a horizontal box with `spacing` pixels between its children.
@@ -21,6 +21,11 @@ pub(crate) fn vbox(spacing: i32, children: &[&dyn AsRef<gtk::Widget>]) -> gtk::B
 /// Appends widgets of any type to a box, in order.
 pub(crate) fn append_all(parent: &gtk::Box, children: &[&dyn AsRef<gtk::Widget>]) {
     children.iter().for_each(|child| parent.append(child.as_ref()));
+}
+
+/// Starts building a left-aligned label that truncates long text.
+pub(crate) fn truncated_label(text: impl Into<glib::GString>) -> gtk::builders::LabelBuilder {
+    gtk::Label::builder().label(text).xalign(0.0).ellipsize(pango::EllipsizeMode::End)
 }
 
 /// Wraps `child` in a vertically scrolling area that fills the available height.

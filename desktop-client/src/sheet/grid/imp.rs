@@ -109,13 +109,7 @@ impl WidgetImpl for Grid {
         }
         // The handler loads new cells into the grid, which must not happen during allocation, so defer the
         // event.
-        let grid = self.obj().downgrade();
-        glib::idle_add_local_full(glib::Priority::HIGH_IDLE, move || {
-            if let Some(grid) = grid.upgrade() {
-                grid.imp().report_viewport();
-            }
-            glib::ControlFlow::Break
-        });
+        weak::before_frame(&*self.obj(), |grid| grid.imp().report_viewport());
     }
 
     fn snapshot(&self, snapshot: &gtk::Snapshot) {

@@ -16,7 +16,8 @@ use crate::i18n::tr;
 use crate::ui::accessible::{flat_icon_button, with_accessible_name};
 use crate::ui::adaptive::ellipsize_dropdown;
 use crate::ui::icons::swatch;
-use crate::ui::widgets::{append_all, hbox, vbox};
+use crate::ui::weak;
+use crate::ui::widgets::{hbox, vbox};
 
 /// Number of color swatches per row, chosen to fit in a narrow window.
 const COLORS_IN_ROW: i32 = 5;
@@ -58,12 +59,11 @@ pub fn open(
     rules: Vec<RuleItem>,
     ask: impl Fn(Operation) -> Option<Vec<RuleItem>> + 'static,
 ) {
-    let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
     let list =
         gtk::ListBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["boxed-list"]).build();
     let error = gtk::Label::builder().css_classes(["error"]).wrap(true).visible(false).build();
     let dialog = Rc::new(Dialog { list, error, ask: Box::new(ask) });
-    append_all(&content, &[&dialog.list, &form(&dialog, range), &dialog.error]);
+    let content = vbox(12, &[&dialog.list, &form(&dialog, range), &dialog.error]);
     show(&dialog, rules);
     let message = adw::MessageDialog::builder()
         .transient_for(window)
@@ -122,20 +122,18 @@ fn form(dialog: &Rc<Dialog>, range: CellRange) -> gtk::Box {
     add.set_valign(gtk::Align::End);
     add.set_hexpand(true);
     colors.attach(&add, COLORS_IN_ROW, 0, 1, 2);
-    let weak = Rc::downgrade(dialog);
-    add.connect_clicked(move |_| {
-        let Some(dialog) = weak.upgrade() else { return };
+    add.connect_clicked(weak::signal(dialog, move |dialog| {
         let Some(shade) = shade.get() else { return };
         let values = values.iter().map(|entry| entry.text().into()).collect();
         let (test, style) = (chosen(&test), shade.style().into());
         match (dialog.ask)(Operation::AddRule { range: range.into(), test, values, style }) {
-            Some(rules) => show(&dialog, rules),
+            Some(rules) => show(dialog, rules),
             None => {
                 dialog.error.set_label(tr("Enter a valid value for this condition, such as a number."));
                 dialog.error.set_visible(true);
             }
         }
-    });
+    }));
     vbox(6, &[&row, &colors])
 }
 
@@ -153,14 +151,11 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
         row.append(&gtk::Label::builder().label(&words).hexpand(true).xalign(0.0).wrap(true).build());
         let remove = flat_icon_button("user-trash-symbolic", &tr!("Remove {words}", words));
         // The dialog owns the list, so the list must not own the dialog.
-        let weak = Rc::downgrade(dialog);
-        remove.connect_clicked(move |_| {
-            if let Some(dialog) = weak.upgrade()
-                && let Some(rules) = (dialog.ask)(Operation::RemoveRule { rule: id.clone() })
-            {
-                show(&dialog, rules);
+        remove.connect_clicked(weak::signal(dialog, move |dialog| {
+            if let Some(rules) = (dialog.ask)(Operation::RemoveRule { rule: id.clone() }) {
+                show(dialog, rules);
             }
-        });
+        }));
         row.append(&remove);
         dialog.list.append(&row);
     }

@@ -1,13 +1,13 @@
 //! The custom number format dialog.
 
 use adw::prelude::*;
-use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_sheet::{Locale, format};
 
 use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::dialogs::{YES, confirm_on_return, form_dialog};
+use crate::ui::weak;
 use crate::ui::widgets::vbox;
 
 /// Maximum format code length, in characters.
@@ -34,14 +34,8 @@ pub fn show_dialog(
         tr("Use 0 for required digits and # for optional ones. Examples: #,##0.00 \"kg\" or dd.mm.yyyy");
     let dialog = form_dialog(window, [tr("Number format"), hint, tr("_Apply")], &content);
     entry.connect_changed(move |entry| example.set_label(&show(&entry.text())));
-    dialog.connect_response(
-        Some(YES),
-        glib::clone!(
-            #[weak]
-            entry,
-            move |_, _| done(entry.text().trim().to_owned())
-        ),
-    );
+    let apply = weak::callback(&entry, move |entry| done(entry.text().trim().to_owned()));
+    dialog.connect_response(Some(YES), move |_, _| apply());
     dialog.present();
     entry.grab_focus();
 }

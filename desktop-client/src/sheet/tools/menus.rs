@@ -13,7 +13,7 @@ use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::icons::{drawing_area, icon, paint, swatch};
-use crate::ui::widgets::scrolled_up_to;
+use crate::ui::widgets::{hbox, scrolled_up_to};
 
 /// Number of color swatches per row.
 const COLORS_IN_ROW: i32 = 5;
@@ -53,10 +53,8 @@ impl Toolbar {
             .map(|points: u16| entry(&points.to_string(), StyleChange::Size(Some(2 * points))));
         let fonts = ["Arial", "Times New Roman", "Georgia", "Courier New"]
             .map(|name| entry(name, StyleChange::Font(Some(name.to_owned()))));
-        let both = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-        both.append(&self.list(sizes));
-        both.append(&self.list([entry(tr("Default"), StyleChange::Font(None))].into_iter().chain(fonts)));
-        both.upcast()
+        let fonts = [entry(tr("Default"), StyleChange::Font(None))].into_iter().chain(fonts);
+        hbox(6, &[&self.list(sizes), &self.list(fonts)]).upcast()
     }
 
     /// Creates the number format menu, with an example of each format.

@@ -23,12 +23,7 @@ impl Binding {
         });
         self.attach_tools();
         self.parts.tabs.connect_event(weak::handler(self, Binding::handle_tab_event));
-        let binding = Rc::downgrade(self);
-        self.parts.bar.connect_navigate(move |name| {
-            if let Some(binding) = binding.upgrade() {
-                binding.go_to_name(name);
-            }
-        });
+        self.parts.bar.connect_navigate(weak::handler(self, |it, name: String| it.go_to_name(&name)));
         self.attach_filter();
         self.parts.bar.return_focus_to(&self.parts.grid);
         let keys = Rc::downgrade(self);
