@@ -260,10 +260,8 @@ impl Binding {
         end(self);
         while !self.is_busy() {
             let next = self.background.waiting.borrow_mut().pop_front();
-            match next {
-                Some((places, act)) => self.run_if_order_unchanged(&places, act),
-                None => break,
-            }
+            let Some((places, act)) = next else { break };
+            self.run_if_order_unchanged(&places, act);
         }
         if !self.is_busy() {
             let updates = self.background.updates.take();

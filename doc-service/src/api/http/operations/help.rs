@@ -119,10 +119,8 @@ pub async fn text(State(service): State<Arc<Service>>, _: EmptyQuery, headers: H
 pub(crate) fn substitute_urls(text: &str, headers: &HeaderMap, is_encrypted: bool) -> String {
     let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let host = header(HOST.as_str()).unwrap_or("127.0.0.1:8080");
-    let is_https = match header("x-forwarded-proto") {
-        Some(protocol) => protocol.trim_start().starts_with("https"),
-        None => is_encrypted,
-    };
+    let is_https =
+        header("x-forwarded-proto").map_or(is_encrypted, |it| it.trim_start().starts_with("https"));
     let s = if is_https { "s" } else { "" };
     let prefix = header("x-forwarded-prefix").unwrap_or_default().trim_end_matches('/');
     let rest = format!("{s}://{host}{prefix}");
