@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
-use rustidocs_sheet::{Cell, Workbook, WorkbookChange};
+use rustidocs_sheet::{Workbook, WorkbookChange};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
 use super::STACK_BYTES;
@@ -568,6 +568,5 @@ impl Worker {
 
 /// Returns whether any cell of a workbook has a formula.
 pub fn has_formulas(workbook: &Workbook) -> bool {
-    let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
-    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_)))
+    workbook.sheets().iter().any(|sheet| sheet.formulas().next().is_some())
 }

@@ -301,6 +301,11 @@ impl Sheet {
         self.cells.iter()
     }
 
+    /// Returns the formulas among [`Self::cells`], in stored form. Large areas of plain data are skipped.
+    pub fn formulas(&self) -> impl Iterator<Item = (CellKey, &str)> {
+        self.cells.formulas()
+    }
+
     /// Returns the number of non-empty cells.
     pub fn filled_cell_count(&self) -> usize {
         self.cells.len()

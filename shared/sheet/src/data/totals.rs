@@ -57,8 +57,8 @@ impl Workbook {
     /// Returns the block of rows surrounding the given row, stopping at any total or subtotal.
     pub fn section(&self, sheet: &Sheet, list: CellRange, row: usize) -> CellRange {
         // The list may be very sparse.
-        let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
-        let places = formulas.filter_map(|(key, _)| sheet.position(key)).filter(|at| list.contains(*at));
+        let places =
+            sheet.formulas().filter_map(|(key, _)| sheet.position(key)).filter(|at| list.contains(*at));
         let totals: BTreeSet<usize> = places
             .filter(|&(row, col)| self.is_total(sheet, Position { row, col }, list))
             .map(|(row, _)| row)
@@ -125,8 +125,7 @@ impl Workbook {
     /// Returns the formulas outside a list whose ranges cover all of its `old` rows, but none of the `new`
     /// ones.
     pub(crate) fn totals_missing_rows(&self, sheet: &Sheet, old: CellRange, new: CellRange) -> Vec<Position> {
-        let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
-        let outside = formulas.filter_map(|(key, _)| sheet.locate(key));
+        let outside = sheet.formulas().filter_map(|(key, _)| sheet.locate(key));
         let covers = |range: &CellRange| range.overlaps(&old) && range.first_row <= old.first_row;
         let is_short = |formula: String| {
             extend_ranges(&formula, old.last_row..new.first_row).is_some()
@@ -139,8 +138,8 @@ impl Workbook {
 
     /// Returns true if one of the sheet's formulas has a range that starts in these cells.
     pub fn has_range_starting_in(&self, sheet: &Sheet, row: CellRange) -> bool {
-        let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
-        let mut ranges = formulas.flat_map(|(key, _)| referenced_ranges(&self.input_text(sheet, key)));
+        let mut ranges =
+            sheet.formulas().flat_map(|(key, _)| referenced_ranges(&self.input_text(sheet, key)));
         ranges.any(|range| range.first_row == row.first_row && range.overlaps(&row))
     }
 

@@ -45,10 +45,8 @@ impl SheetDocument {
     ) -> ReanchoredFormulas {
         let mut found = ReanchoredFormulas::default();
         for sheet in self.workbook.sheets() {
-            for (key, cell) in sheet.cells() {
-                if let Cell::Formula(stored) = cell
-                    && let Some(new) = rewrite(stored, Some((sheet, key)))
-                {
+            for (key, stored) in sheet.formulas() {
+                if let Some(new) = rewrite(stored, Some((sheet, key))) {
                     found.cells.entry(sheet.id().clone()).or_default().insert(shared_key(sheet, key), new);
                 }
             }

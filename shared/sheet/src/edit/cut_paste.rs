@@ -233,8 +233,7 @@ impl SheetDocument {
         let left: HashSet<&Arc<str>> = left.iter().map(|(key, _)| key).collect();
         let of_sheet = |sheet: &Sheet| {
             let id = sheet.id();
-            let follows = sheet.cells().filter_map(|(key, cell)| {
-                let Cell::Formula(stored) = cell else { return None };
+            let follows = sheet.formulas().filter_map(|(key, stored)| {
                 let formula = moved.remap_formula(stored, Some(id), false)?;
                 let key = shared_key(sheet, key);
                 let is_moved = id == moved.to.id() && taken.contains(&key)

@@ -11,7 +11,7 @@ use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
 use crate::grid::dimension::DimensionKey;
-use crate::{Cell, SHEETS, SheetDocument, SheetEdit, SheetTable};
+use crate::{SHEETS, SheetDocument, SheetEdit, SheetTable};
 
 pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";
@@ -267,10 +267,7 @@ impl SheetDocument {
         let names = names.chain(lists.map(|formula| end(formula, None)));
         let cells = self.workbook.sheets().iter().flat_map(|sheet| {
             let of = Some(&**sheet.id());
-            sheet.cells().filter_map(move |(_, cell)| match cell {
-                Cell::Formula(formula) => Some((formula, of)),
-                _ => None,
-            })
+            sheet.formulas().map(move |(_, formula)| (formula, of))
         });
         names.chain(cells.map(|(formula, of)| end(formula, of))).max().unwrap_or(0)
     }

@@ -5,8 +5,9 @@
 //! app keeps using it.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use super::cell::Cell;
 use super::dimension::{Dimension, DimensionKey};
 use super::range::{CellRange, Position};
 
@@ -36,6 +37,8 @@ struct Block<T> {
     filled: u64,
     /// The values, in row order.
     values: Vec<T>,
+    /// Lets searches for formulas skip plain data. Cleared whenever a value is set.
+    has_formulas: OnceLock<bool>,
 }
 
 impl<T> Block<T> {
@@ -47,6 +50,10 @@ impl<T> Block<T> {
             left &= left.wrapping_sub(1);
             (row < ROWS).then_some(row)
         })
+    }
+
+    fn entries(&self, (first, col): (DimensionKey, DimensionKey)) -> impl Iterator<Item = (CellKey, &T)> {
+        self.rows().map(move |row| CellKey { row: first + row, col }).zip(&self.values)
     }
 
     fn get(&self, bit: u64) -> Option<&T> {
@@ -90,10 +97,7 @@ impl<T> CellMap<T> {
 
     /// Iterates over cells and values in bands of 64 rows, column by column within each band.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (CellKey, &T)> {
-        self.blocks.iter().flat_map(|((first, col), block)| {
-            let keys = block.rows().map(move |row| CellKey { row: first + row, col: *col });
-            keys.zip(&block.values)
-        })
+        self.blocks.iter().flat_map(|(place, block)| block.entries(*place))
     }
 
     /// Iterates over the occupied cells in the same order as [`Self::iter`].
@@ -104,9 +108,11 @@ impl<T> CellMap<T> {
     /// Returns the number of rows and columns needed to cover every value, ignoring deleted cells.
     pub(crate) fn extent(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
-        for ((first, col), block) in &self.blocks {
+        // The last blocks are usually the lowest, so most of the others need not be read.
+        for ((first, col), block) in self.blocks.iter().rev() {
             let Some(col) = cols.position(*col) else { continue };
             let row = match rows.order().contiguous_position(*first..first + ROWS) {
+                Some(start) if col < last_col && start + ROWS as usize <= last_row => continue,
                 Some(start) => start + (ROWS - block.filled.leading_zeros()) as usize,
                 None => {
                     block.rows().filter_map(|row| rows.position(first + row)).max().map_or(0, |at| at + 1)
@@ -140,6 +146,19 @@ impl<T> CellMap<T> {
     }
 }
 
+impl CellMap<Cell> {
+    /// Iterates over the stored formulas in the same order as [`Self::iter`].
+    pub(crate) fn formulas(&self) -> impl Iterator<Item = (CellKey, &str)> {
+        let blocks = self.blocks.iter().filter(|(_, block)| {
+            *block.has_formulas.get_or_init(|| block.values.iter().any(|it| matches!(it, Cell::Formula(_))))
+        });
+        blocks.flat_map(|(place, block)| block.entries(*place)).filter_map(|(key, cell)| match cell {
+            Cell::Formula(stored) => Some((key, &**stored)),
+            _ => None,
+        })
+    }
+}
+
 impl<T: PartialEq> CellMap<T> {
     /// Returns the cells whose values differ between the two maps. Shared blocks are skipped.
     pub fn differences(&self, other: &CellMap<T>) -> Vec<CellKey> {
@@ -164,8 +183,11 @@ impl<T: Clone> CellMap<T> {
     pub fn insert(&mut self, key: CellKey, value: T) {
         let (place, bit) = block_and_bit(key);
         let block = self.blocks.entry(place);
-        let block = block.or_insert_with(|| Arc::new(Block { filled: 0, values: Vec::new() }));
+        let block = block.or_insert_with(|| {
+            Arc::new(Block { filled: 0, values: Vec::new(), has_formulas: OnceLock::new() })
+        });
         let block = Arc::make_mut(block);
+        block.has_formulas.take();
         let before = block.rank(bit);
         if block.filled & bit != 0 {
             block.values[before] = value;
@@ -205,6 +227,15 @@ mod tests {
 
     use super::*;
     use crate::Axis;
+
+    #[test]
+    fn finds_a_formula_that_replaces_a_value() {
+        let (mut map, key) = (CellMap::default(), CellKey { row: 70, col: 1 });
+        map.insert(key, Cell::Number(1.0));
+        assert_eq!(map.formulas().count(), 0);
+        map.insert(key, Cell::Formula("=1".into()));
+        assert_eq!(map.formulas().collect::<Vec<_>>(), [(key, "=1")]);
+    }
 
     proptest! {
         #[test]

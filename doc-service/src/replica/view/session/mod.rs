@@ -14,8 +14,7 @@ use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{CommandLimits, CommandRejection, EditorUser};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustidocs_sheet::{
-    AuthorId, Cell, CellKey, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
-    WorkbookChange,
+    AuthorId, CellKey, EditError, InputContext, Position, SheetDocument, SheetId, Workbook, WorkbookChange,
 };
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
@@ -485,8 +484,7 @@ fn depends_on_current_time(workbook: &Workbook) -> bool {
         let formula = formula.to_ascii_uppercase();
         formula.contains("NOW") || formula.contains("TODAY")
     };
-    let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
-    cells.any(|(_, cell)| matches!(cell, Cell::Formula(formula) if is_timed(formula)))
+    workbook.sheets().iter().flat_map(|sheet| sheet.formulas()).any(|(_, formula)| is_timed(formula))
         || workbook.stored_names().any(|(_, formula)| is_timed(formula))
 }
 
