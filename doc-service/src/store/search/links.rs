@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::paths::path_keys;
-use rustidocs_markdown::{is_markdown, links, local_path, wiki_link};
+use rustidocs_markdown::{find_parse_start, is_markdown, links, local_path, wiki_link};
 use rustidocs_runtime::task;
 use shared::limits::DOCUMENTS_LISTED_MAX;
 
@@ -19,8 +19,11 @@ use crate::store::catalog::{CatalogError, Meta, Search};
 /// Maximum number of suggestions for a partly typed link.
 const SUGGESTIONS_MAX: usize = 8;
 
-/// Number of bytes at the start of a document that are searched for links. Many are indexed at once.
-const SEARCHED_BYTES_MAX: usize = 256 * 1024;
+/// Maximum number of bytes that are parsed at a time, to limit memory. Many documents are indexed at once.
+const PARSED_BYTES_MAX: usize = 256 * 1024;
+
+/// Number of different links after which the rest of a document is not searched.
+const LINKS_MAX: usize = 10_000;
 
 /// Maximum number of different spellings of a link that are checked per document.
 const SPELLINGS_MAX: usize = 16;
@@ -103,8 +106,25 @@ fn leads_to(source: &Meta, path: &str, target: &Meta, candidates: &[Meta]) -> bo
 }
 
 /// Returns the decoded paths of a document's relative links.
-pub(super) fn linked_paths(text: &str) -> BTreeSet<String> {
-    // One document must not be able to stop the indexer.
-    let links = std::panic::catch_unwind(|| links(&text[..text.floor_char_boundary(SEARCHED_BYTES_MAX)]));
-    links.iter().flatten().filter_map(|link| local_path(&link.url)).collect()
+pub(super) fn linked_paths(mut text: &str) -> BTreeSet<String> {
+    let mut paths = BTreeSet::new();
+    while paths.len() < LINKS_MAX && text.contains(['[', '<']) {
+        let limit = text.floor_char_boundary(PARSED_BYTES_MAX);
+        let block = (limit < text.len()).then(|| find_parse_start(text, limit)).filter(|at| *at > limit / 2);
+        let (part, rest) = text.split_at(block.unwrap_or(limit));
+        // One document must not be able to stop the indexer.
+        let links = std::panic::catch_unwind(|| links(part));
+        paths.extend(links.iter().flatten().filter_map(|link| local_path(&link.url)));
+        text = rest;
+    }
+    paths
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn finds_links_at_the_end_of_a_long_document() {
+        let text = format!("[[First]]\n\n{}[[Last]]", "```\n\n[[Code]] and more\n```\n\n".repeat(10_000));
+        assert_eq!(Vec::from_iter(super::linked_paths(&text)), ["First", "Last"]);
+    }
 }
