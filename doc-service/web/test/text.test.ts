@@ -62,7 +62,7 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
 }
 
 test('typing the closing delimiter turns the paragraphs above into a comment', () => {
-  for (const opener of ['%%', 'a %%', '- %%']) {
+  for (const opener of ['%%', 'a %%', '- %%', 'a %%b', '%%¶```¶%% a¶```']) {
     const before = read(`${opener}¶${'¶words¶'.repeat(100)}%‸`)
     const tree = (state: typeof before): string => String(ensureSyntaxTree(state, state.doc.length, 10_000))
     assert.doesNotMatch(tree(before), /Comment/)

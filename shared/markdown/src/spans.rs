@@ -117,10 +117,14 @@ pub struct Grid {
 pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Vec<Span> {
     let start = find_parse_start(text, text.floor_char_boundary(wanted.start));
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));
+    // Later blocks only matter if they define links.
+    let next =
+        start + find_parse_start(&text[start..], end.saturating_sub(start + CONTEXT_BYTES_MAX * 7 / 8));
+    let can_stop = end < text.len() && next > wanted.end.max(start) && !text[next..end].contains("]:");
     // A partial row would break its table.
     let end = if end < text.len() { text[start..end].rfind('\n').map_or(end, |at| start + at) } else { end };
     // A comment would be text without its closing delimiter.
-    let end = end.max(start + scan_lines(&text[start..], end - start).1);
+    let end = if can_stop { next } else { end.max(start + scan_lines(&text[start..], end - start).1) };
     let mut walk = SpanBuilder { text: &text[..end], carets, read: start, ..SpanBuilder::default() };
     for (event, range) in apply_dialect(&text[start..end], parse_extended(&text[start..end], true)) {
         walk.handle_event(event, start + range.start..start + range.end);
@@ -172,7 +176,7 @@ fn scan_lines(text: &str, position: usize) -> (usize, usize) {
             let is_markup = before.len() >= hidden_until && !before.ends_with('\\');
             is_code ^= is_markup && after.starts_with('`') && !before.ends_with('`');
             if let Some(len) = (is_markup && !is_code).then_some(after).and_then(dialect::comment_len)
-                && (dialect::can_span_blocks(before, &after[..len]) || !after[..len].contains("\n\n"))
+                && (dialect::can_span_blocks(before, after, len) || !after[..len].contains("\n\n"))
             {
                 hidden_until = before.len() + len;
             }

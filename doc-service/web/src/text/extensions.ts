@@ -26,8 +26,6 @@ const TAG = /^<\/?(\w+)(?:\s+[a-z:_][\w.:-]*(?:\s*=\s*(?:[^\s"'=<>`]+|'[^'<>`]*'
 /** A tag that starts a line can have malformed attributes. */
 const LEADING_TAG = /^<\/?(\w+)(?:[\s/][^<>`]*)?>/
 const FENCE = /^:::[: ]*(?:[\p{L}\p{N}_|-]+ *|\r?$)/u
-/** A `%%` that ends its line can open a comment of several paragraphs, except as in `5%%`. */
-const TRAILING_OPENER = /(?<!\d)%%\s*$/
 /** How much text is read at a time when looking ahead. */
 const SEARCH_CHARS = 1_000
 const TAG_CHARS_MAX = 1_000
@@ -81,7 +79,8 @@ export function frontMatterLength(input: Input): number {
 function blockAt(context: BlockContext, { text, pos, next }: Line): [string, number | string] | undefined {
   if (next !== 37 && next !== 58 && next !== 60) return undefined
   const rest = text.slice(pos)
-  if (/^\s*%%(?!.*%%)/.test(text) && closesBelow(context, text)) return ['Comment', '%%']
+  const length = /^\s*%%(?!.*%%)/.test(text) && longCommentLength(context, pos)
+  if (length) return ['Comment', length]
   if (/^<(!--|style[ >])/.test(rest)) return ['Comment', rest[1] === '!' ? '-->' : '</style>']
   const tag = (FENCE.exec(rest) ?? LEADING_TAG.exec(rest))?.[0] ?? ''
   if (tag[0] === ':' || tag === '</details>') return ['FenceMark', tag.length]
@@ -92,44 +91,70 @@ function blockAt(context: BlockContext, { text, pos, next }: Line): [string, num
 /** Lezer's types omit `input`, and there is no other way to look ahead. */
 const inputOf = (context: BlockContext): Input => (context as BlockContext & { input: Input }).input
 
-/** Returns true if there is a `%%` below the current line, which has this text. */
-function closesBelow(context: BlockContext, text: string): boolean {
-  const input = inputOf(context)
-  for (let at = context.lineStart + text.length; at < input.length; at += SEARCH_CHARS)
-    if (input.read(at, Math.min(at + SEARCH_CHARS + 1, input.length)).includes('%%')) return true
-  return false
+/** Returns the length of the `%%` comment that `text` starts with, or 0. Code blocks in it can contain `%%`. */
+function commentLength(text: string, isTruncated: boolean): number {
+  for (let from = 2; ; ) {
+    const at = text.indexOf('%%', from)
+    if (at < 0) return 0
+    const fences = text.slice(from, at).match(/\n[ \t>]*(```|~~~)/g) ?? []
+    const open = ['```', '~~~'].find(fence => fences.filter(it => it.endsWith(fence)).length % 2 === 1)
+    from = open ? text.indexOf(open, at) : -1
+    if (from < 0) return isTruncated && (open || !text.includes('\n', at)) ? 0 : at + 2
+  }
+}
+
+/** Returns the length of the comment that opens at this column, or 0 if it cannot span paragraphs (`can_span_blocks`). */
+function longCommentLength(context: BlockContext, column: number): number {
+  const [input, start] = [inputOf(context), context.lineStart + column]
+  for (let size = SEARCH_CHARS; ; size *= 8) {
+    const text = input.read(start, Math.min(start + size, input.length))
+    const length = commentLength(text, text.length === size)
+    if (length > 0) return /^%%\s*\n/.test(text) || !/^\s%%(\p{L}|.*%%)/u.test(text.slice(length - 3)) ? length : 0
+    if (text.length < size) return 0
+  }
+}
+
+/** Advances to the line that has this column, counted from the current line. Returns the column in the new line. */
+function advanceTo(context: BlockContext, line: Line, column: number): number {
+  const position = context.lineStart + column
+  while (context.lineStart + line.text.length < position && context.nextLine());
+  return position - context.lineStart
 }
 
 /**
- * If the line ends by opening a comment, extends it through the line that closes the comment, so that its block
+ * If the line leaves a comment open, extends it through the line that closes the comment, so that its block
  * continues. The block's text so far is `above`, followed by the line from column `from`.
  */
 function joinComment(context: BlockContext, line: Line, from: number, above = ''): false {
-  let unread = line.text.slice(from)
-  const isOpen = (): boolean => TRAILING_OPENER.test(`${above}\n${unread}`.replace(/\\.|(`+).*?\1|%%.*?%%/gs, 'x'))
-  while (TRAILING_OPENER.test(unread) && isOpen() && closesBelow(context, line.text)) {
+  while (line.text.includes('%%', from)) {
+    const plain = `${above}\n${line.text.slice(from)}`.replace(/\\.|(`+).*?\1|%%.*?%%|<!--.*?-->|\$\$.*?(\$\$|$)/gs, it =>
+      'x'.repeat(it.length),
+    )
+    const opener = from + plain.search(/(?<!\d)%%/) - above.length - 1
+    const length = opener < from ? 0 : longCommentLength(context, opener)
+    if (length === 0) break
     const [start, first] = [context.lineStart, { ...line, markers: [...line.markers] }]
-    let at = -1
-    while (at < 0 && context.nextLine()) at = line.text.indexOf('%%')
-    unread = line.text.slice(at + 2)
-    above = ''
-    Object.assign(line, first, { text: `${first.text.padEnd(context.lineStart + at - start, 'x')}%%${unread}` })
+    ;[from, above] = [opener + length, '']
+    const end = advanceTo(context, line, from)
+    Object.assign(line, first, { text: first.text.slice(0, opener + 2).padEnd(from - 2, 'x') + line.text.slice(end - 2) })
     context.lineStart = start
   }
   return false
 }
 
-/** Returns true if new text closes a `%%` that the reusable parts of the old tree hold as ordinary text. */
+/** Returns true if an edit at a `%%` may close another one that the reusable parts of the old tree hold as ordinary text. */
 export function closesOldComment(input: Input, fragments: readonly TreeFragment[]): boolean {
   return fragments.some(({ to }, index) => {
-    const end = Math.min((fragments[index + 1]?.from ?? input.length) + 1, input.length)
-    if (to < 1 || !input.read(to - 1, end).includes('%%')) return false
+    const end = Math.min((fragments[index + 1]?.from ?? input.length) + 2, input.length)
+    if (to < 2 || !input.read(to - 2, end).includes('%%')) return false
     const text = input.read(0, to)
-    const at = text.lastIndexOf('%%')
-    const old = fragments.find(it => it.from <= at && at < it.to)
-    if (!old || !/Paragraph|Heading|Task|Cell/.test(old.tree.resolve(at + old.offset, 1).name)) return false
-    const [line = ''] = text.slice(text.lastIndexOf('\n', at) + 1).split('\n', 1)
-    return /^\s*%%/.test(line) || TRAILING_OPENER.test(line)
+    for (let at = text.lastIndexOf('\n'); at > 0; ) {
+      at = text.lastIndexOf('%%', at - 1)
+      const old = fragments.find(it => it.from <= at && at < it.to)
+      const name = old?.tree.resolve(at + old.offset, 1).name ?? ''
+      if (!name.includes('Code')) return name !== '' && name !== 'Comment'
+    }
+    return false
   })
 }
 
@@ -175,7 +200,7 @@ export const extensions: MarkdownConfig = {
           return false
         }
         const from = context.lineStart + line.pos
-        let at = typeof end === 'number' ? line.pos + end : line.text.indexOf(end, line.pos + 2)
+        let at = typeof end === 'number' ? advanceTo(context, line, line.pos + end) : line.text.indexOf(end, line.pos + 2)
         if (typeof end === 'string') {
           while (at < 0 && context.nextLine()) at = line.text.indexOf(end)
           at = at < 0 ? 0 : at + end.length

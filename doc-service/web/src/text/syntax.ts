@@ -133,7 +133,9 @@ const extras: MarkdownConfig = {
       name: 'Math',
       parse(context, next, at) {
         const found = next === 36 && MATH.exec(context.slice(at, at + MATH_CHARS_MAX))
-        return found ? context.addElement(context.elt('Math', at, at + found[0].length)) : -1
+        // A comment takes precedence over inline math.
+        const isMath = found && (found[0][1] === '$' || !found[0].includes('%%'))
+        return isMath ? context.addElement(context.elt('Math', at, at + found[0].length)) : -1
       },
     },
   ],

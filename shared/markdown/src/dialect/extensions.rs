@@ -50,6 +50,7 @@ impl<'a> Translator<'a> {
             Event::Html(_) => return self.text(range, masked),
             Event::InlineHtml(_) => return self.markup(range),
             Event::Code(_) if written != parsed => Event::Code(written.trim_matches('`').into()),
+            Event::InlineMath(_) if written.contains("%%") => return self.text(range, masked),
             Event::InlineMath(_) if written != parsed => Event::InlineMath(inside(1)),
             Event::DisplayMath(_) if written != parsed => Event::DisplayMath(inside(2)),
             Event::SoftBreak => return self.end_line(range),

@@ -69,7 +69,8 @@ fn comments(source: &str, masked: &str) -> Vec<(Range<usize>, bool)> {
         match event {
             // A fence that is inside a comment starts no code block.
             Event::Start(Tag::CodeBlock(_)) if range.start >= done => done = range.end,
-            Event::Text(_) | Event::Html(_) | Event::InlineHtml(_) => {}
+            Event::Text(_) | Event::Html(_) | Event::InlineHtml(_) | Event::InlineMath(_) => {}
+            Event::Code(_) | Event::DisplayMath(_) if range.start < done => {}
             _ => continue,
         }
         for at in source[range.clone()].match_indices(['%', '<']).map(|(at, _)| range.start + at) {
@@ -80,7 +81,7 @@ fn comments(source: &str, masked: &str) -> Vec<(Range<usize>, bool)> {
                 _ => rest.starts_with('%') || matches!(event, Event::Html(_)) || starts_line(before),
             };
             let Some(len) = can_open.then_some(rest).and_then(comment_len) else { continue };
-            let is_long = rest.starts_with('<') || can_span_blocks(before, &rest[..len]);
+            let is_long = rest.starts_with('<') || can_span_blocks(before, rest, len);
             let (len, is_block) = match event {
                 Event::InlineHtml(_) if rest.starts_with("<!--") => (range.end - at, false),
                 _ => (len, rest.starts_with('<') || (is_long && starts_line(before))),
@@ -106,13 +107,31 @@ fn is_block_edge(event: &Event<'_>) -> bool {
 /// end, as in browsers, but an unclosed `%%` is text.
 pub(crate) fn comment_len(text: &str) -> Option<usize> {
     let (_, close) = COMMENTS.into_iter().find(|(open, _)| text.starts_with(open))?;
-    text[2..].find(close).map(|at| 2 + at + close.len()).or((close != "%%").then_some(text.len()))
+    if close != "%%" {
+        return Some(text[2..].find(close).map_or(text.len(), |at| 2 + at + close.len()));
+    }
+    // A code block inside the comment can contain `%%`, as Mermaid diagrams do.
+    let mut from = 2;
+    loop {
+        let at = from + text[from..].find(close)?;
+        let lines = text[from..at].split('\n').skip(1).map(|it| it.trim_start_matches([' ', '\t', '>']));
+        let is_open = |fence: &&str| lines.clone().filter(|it| it.starts_with(fence)).count() % 2 == 1;
+        match ["```", "~~~"].into_iter().find(is_open).and_then(|fence| text[at..].find(fence)) {
+            Some(end) => from = at + end,
+            None => return Some(at + 2),
+        }
+    }
 }
 
-/// Returns true if a `%%` comment can span paragraphs: its opener starts a line, or ends one (except `5%%`).
-pub(crate) fn can_span_blocks(before: &str, comment: &str) -> bool {
-    let Some((first, _)) = comment[2..].split_once('\n') else { return false };
-    starts_line(before) || (first.trim().is_empty() && !before.ends_with(|it: char| it.is_ascii_digit()))
+/// Returns true if the `%%` comment in the first `len` bytes of `text` can span paragraphs. `5%%` opens no such
+/// comment, and a `%%` that looks like an opener, as in `%%time`, only closes one whose opener ends its line.
+pub(crate) fn can_span_blocks(before: &str, text: &str, len: usize) -> bool {
+    let (inside, after) = (&text[2..len - 2], &text[len..]);
+    let Some((first, _)) = inside.split_once('\n') else { return false };
+    let looks_like_opener = inside.ends_with(char::is_whitespace)
+        && (after.starts_with(char::is_alphabetic)
+            || after.lines().next().is_some_and(|it| it.contains("%%")));
+    !before.ends_with(|it: char| it.is_ascii_digit()) && (first.trim().is_empty() || !looks_like_opener)
 }
 
 fn starts_line(before: &str) -> bool {
