@@ -176,7 +176,8 @@ const requests = {
     const names = Array.from({ length: 12 }, (_, column) => `Heading${column + 1}`)
     const note = [
       '---\ntitle: Plan\ntags: [a, b]\n---', 'Offer <!-- less -->%%private%%', '> A quote.', '> [!warning]- Careful\n> Hot.',
-      `|${names.join('|')}|\n${'|-'.repeat(12)}|`, '```mermaid\ngraph LR\nA[Start] --> Finish\n```', 'H<sub>2</sub>O'
+      `|${names.join('|')}|\n${'|-'.repeat(12)}|`, '```mermaid\ngraph LR\nA[Start] --> Finish\n```',
+      `$$${'12+'.repeat(50)}777$$`, 'H<sub>2</sub>O'
     ].join('\n\n')
     await page.goto('/')
     const chooser = page.waitForEvent('filechooser')
@@ -188,12 +189,13 @@ const requests = {
     const preview = page.getByRole('article', { name: 'Preview' })
     await preview.getByRole('img', { name: 'graph LR' }).waitFor()
     const words = text => text.trim().split(/\s+/).join(' ')
-    assert.equal(words(await preview.innerText()), `Properties Offer A quote. Careful ${names.join(' ')} H2O Z`)
+    await preview.locator('math').waitFor()
+    assert.match(words(await preview.innerText()), new RegExp(`^Properties Offer A quote. Careful ${names.join(' ')} [12+ ]+777 H2O Z$`))
     const [offer, quote] = await Promise.all([preview.getByText('Offer'), preview.getByText('A quote.')].map(it => it.boundingBox()))
     assert.equal(quote.x, offer.x + 24, 'the quote is in the text column')
     const printed = execFileSync('pdftotext', ['-layout', '-', '-'], { input: await page.pdf({ format: 'A4' }), encoding: 'utf8' })
     const [first, second] = printed.split('\f').map(words)
-    assert.match(first, new RegExp(`^Offer A quote. Careful Hot. ${names.join(' ')} Start Finish .* 1$`))
+    assert.match(first, new RegExp(`^Offer A quote. Careful Hot. ${names.join(' ')} Start Finish .*777 .* 1$`))
     assert.equal(second, 'Z 2')
     await page.evaluate(() => fetch(location.pathname.replace('/d/', '/documents/'), { method: 'DELETE' }))
     await page.context().close()

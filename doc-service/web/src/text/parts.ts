@@ -4,14 +4,20 @@ import { messages } from '../messages'
 import { h } from '../ui/dom'
 import type { Heading } from './outline'
 
+/** The renderer, once it has loaded. Printing measures formulas as soon as they are created. */
+let math: typeof import('./math') | undefined
+
 /**
  * Creates a formula from its source, including dollar signs. Shows the source until rendered, or if invalid.
  */
 export function mathElement(source: string, onRender?: () => void): HTMLElement {
   const signs = source.startsWith('$$') ? 2 : 1
   const element = h('span', { class: signs === 2 ? 'math is-display' : 'math' }, source)
-  import('./math')
-    .then(({ drawMath }) => drawMath(element, source.slice(signs, -signs), signs === 2))
+  const draw = async (): Promise<void> => {
+    math ??= await import('./math')
+    math.drawMath(element, source.slice(signs, -signs), signs === 2)
+  }
+  draw()
     .catch((error: Error) => {
       element.classList.add('is-wrong')
       element.title = error.message
