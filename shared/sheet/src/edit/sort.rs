@@ -116,7 +116,32 @@ impl SheetDocument {
         let mut edit = self.sort_rows(sheet, list, &order)?;
         let end = CellRange { first_row: list.last_row + 1 - rows.len(), ..list };
         self.write_contents(&mut edit, sheet, end.positions().map(|at| (at, CellInput::Nothing)).collect())?;
+        let followed =
+            self.follow_remaining_rows(self.sheet(sheet)?, list, &Vec::from_iter(rows.iter().copied()));
+        self.write_reanchored(&mut edit, followed)?;
         Ok(edit)
+    }
+
+    /// Adjusts references to single records as if the `removed` rows, in ascending order, had been deleted.
+    fn follow_remaining_rows(&self, here: &Sheet, list: CellRange, removed: &[usize]) -> ReanchoredFormulas {
+        self.reanchor_formulas(|stored, home| {
+            let own = home.filter(|(sheet, _)| sheet.id() == here.id()).and_then(|it| here.position(it.1));
+            replace_references(stored, |reference| {
+                reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
+                let read = CellRange::from(&current_address(here, reference)?);
+                // Filled-down formulas in and beside the list already read the right rows.
+                let is_filled = reference.absolute_rows() == [false; 2]
+                    && own.is_some_and(|at| list.contains(at) || at.0 == read.first_row);
+                let is_record = read.rows() == 1 && list.bounding_union(&read) == list;
+                (is_record && !is_filled && !reference.is_relative()).then_some(())?;
+                let Err(above) = removed.binary_search(&read.first_row) else {
+                    return Some(REF_ERROR.into());
+                };
+                let slot = here.rows.slot_at(read.first_row - above).filter(|_| above > 0)?;
+                let anchor = format!("{SLOT}{}", here.rows.id(slot));
+                Some(reference.with_rows(&anchor, &anchor).to_text())
+            })
+        })
     }
 
     /// Rewrites the formulas that depend on the row order, once the rows have moved.
