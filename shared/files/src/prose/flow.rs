@@ -212,9 +212,12 @@ impl Builder {
             MarkdownToken::Event(Event::Text(text)) => self.run(Inline::Text(text.replace('\n', " ")), false),
             MarkdownToken::Event(Event::Code(code)) => self.run(Inline::Text(code.to_string()), true),
             MarkdownToken::Event(Event::HardBreak) => self.run(Inline::Break, false),
-            MarkdownToken::Event(Event::TaskListMarker(is_done)) => {
-                self.marker = Some(Marker::Task(*is_done))
-            }
+            MarkdownToken::Event(Event::TaskListMarker(is_done)) => match self.marker {
+                Some(Marker::Number { .. }) => {
+                    self.run(Inline::Text(if *is_done { "☑ " } else { "☐ " }.into()), false)
+                }
+                _ => self.marker = Some(Marker::Task(*is_done)),
+            },
             MarkdownToken::Event(Event::Rule) => {
                 self.end_paragraph();
                 self.blocks.push(FlowBlock::Rule);
@@ -327,6 +330,15 @@ impl Builder {
     fn format(&mut self, tag: &str) {
         let count = self.formats.entry(tag.replace(['<', '/', '>'], "")).or_default();
         *count += if tag.contains('/') { -1 } else { 1 };
+        // A run has only one level of superscript or subscript, so deeper ones are spelled out.
+        let depth: isize = ["sup", "sub"].iter().filter_map(|name| self.formats.get(*name)).sum();
+        let text = match (tag, depth) {
+            ("<sup>", 2..) => "^(",
+            ("<sub>", 2..) => "_(",
+            ("</sup>" | "</sub>", 1..) => ")",
+            _ => return,
+        };
+        self.run(Inline::Text(text.into()), false);
     }
 
     fn run(&mut self, content: Inline, is_code: bool) {

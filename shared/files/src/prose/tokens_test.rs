@@ -27,6 +27,7 @@ fn extended_syntax_is_rendered() {
         (":::warning\nHot.\n:::\nCold.", "Hot.</p>\n</blockquote>\n<p>Cold.", r#"w:fill="FCF4E1""#),
         ("<details>\n    <summary>More</summary>\n\n*a*\n</details>", "<b>More</b>", "<w:i/>"),
         ("H<sub onclick=a>2</sub>O", "H<sub>2</sub>O", r#""subscript""#),
+        ("2<sup>2<sup>n</sup></sup>", "2<sup>2<sup>n</sup></sup>", ">^(<"),
         ("==marked==", "<mark>marked</mark>", "<w:highlight "),
         ("<kbd>Esc</kbd>", "<code>Esc</code>", "InlineCode"),
         ("<a href='https://a.org'>b</a>", r#"<a href="https://a.org">b</a>"#, "<w:hyperlink "),
@@ -65,6 +66,11 @@ fn comments_are_not_exported() {
         "%%\n```\nsecret\n%%\n\nOffer %%secret%%",
         "text %%\nsecret\n\nsecret\n%%\nOffer",
         "- %%\nsecret\n\nsecret\n%%\nOffer",
+        "- %%secret\n\n  secret%% Offer",
+        "%%\n```mermaid\n%% secret\n```\nsecret\n%%\nOffer",
+        "Offer $5 %%secret 6$ secret%%",
+        "%%a `b%% Offer %%secret` c%%",
+        "%%time\n\nOffer\n\n%%time",
         "%%secret%%\n\n%%time\n\nOffer",
     ] {
         for file in export(source) {

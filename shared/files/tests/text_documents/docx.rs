@@ -14,6 +14,10 @@ const HEADING: &str = "<pStyle val='H'/>";
 
 /// Imports a body in which `«text»` stands for a run. `definitions` are styles, numberings and comments.
 fn import(body: &str, definitions: &str) -> Notes {
+    import_with_image(body, definitions, pixel().0)
+}
+
+fn import_with_image(body: &str, definitions: &str, image: Vec<u8>) -> Notes {
     let link = |kind, target| format!("<Relationship Id='{kind}' Type='x/{kind}' Target='{target}'/>");
     let related = ["styles", "numbering", "comments"].map(|it| link(it, "more.xml")).concat();
     let parts = [
@@ -24,7 +28,7 @@ fn import(body: &str, definitions: &str) -> Notes {
     ];
     let parts =
         parts.map(|(path, xml)| (path, xml.replace('«', "<r><t>").replace('»', "</t></r>").into_bytes()));
-    let image = [("p.png", pixel().0)];
+    let image = [("p.png", image)];
     read_documents(&zip(parts.iter().chain(&image).map(|it| (it.0.to_owned(), &it.1[..]))).unwrap(), "a.docx")
         .unwrap()
 }
@@ -179,6 +183,10 @@ fn runs_fields_and_equations_keep_their_meaning() {
             "µ∫☑",
         ),
         ("«10»<r><rPr><position val='8'/></rPr><t>3</t></r>", "10<sup>3</sup>"),
+        ("«Smith»<r><footnoteReference id='1'/></r>«(2020)»", "Smith[^1]\\(2020)"),
+        ("«Go!»<hyperlink id='hyperlink'>«a»</hyperlink>", "Go\\![a](https://a.example/)"),
+        (&format!("<pPr>{HEADING}</pPr>«Lot 2»<r><br/></r>«300 units»"), "# Lot 2<br>300 units"),
+        ("<pPr><framePr dropCap='drop'/></pPr>«O»</p><p>«nce»", "Once"),
         ("«2»<r><tab/></r>«300»", "2\u{2003}300"),
         (
             "<oMath><borderBox><borderBoxPr><strikeH/></borderBoxPr><e>«x»</e></borderBox></oMath>«2»",
@@ -186,7 +194,7 @@ fn runs_fields_and_equations_keep_their_meaning() {
         ),
         ("«GW»<r><rPr><vertAlign val='subscript'/><sz val='9'/></rPr><t>AC</t></r>", "GW<sub>AC</sub>"),
         (
-            "<r><rPr><u val='single'/><highlight val='red'/></rPr><t>a</t></r>« %%b%% c==d»",
+            "<r><rPr><u val='single'/><highlight val='yellow'/></rPr><t>a</t></r>« %%b%% c==d»",
             "<u>==a==</u> %\\%b%\\% c=\\=d",
         ),
         (
@@ -212,6 +220,87 @@ fn runs_fields_and_equations_keep_their_meaning() {
         ),
     ] {
         assert_imports(&format!("<p>{content}</p>"), "", markdown);
+    }
+}
+
+#[test]
+fn cropped_image_keeps_only_the_visible_part() {
+    // The visible part is white, and the rest is black.
+    let is_visible = |x, y| (16..32).contains(&x) && y < 8;
+    let whole = image::GrayImage::from_fn(64, 32, |x, y| [255 * u8::from(is_visible(x, y))].into());
+    for (format, drawing) in [
+        (
+            image::ImageFormat::Png,
+            "<blipFill><blip embed='image'/><srcRect l='25000' t='-9' r='50%' b='75000'/></blipFill>",
+        ),
+        (
+            image::ImageFormat::Jpeg,
+            "<imagedata id='image' cropleft='16384f' cropright='.5' cropbottom='.75'/>",
+        ),
+    ] {
+        let mut file = Cursor::new(Vec::new());
+        whole.write_to(&mut file, format).unwrap();
+        let body = format!("<p><r><drawing><extent cx='762000'/>{drawing}</drawing></r></p>");
+        let read = import_with_image(&body, "", file.into_inner());
+        assert_eq!((read.pictures.len(), codes(&read.losses)), (1, json!({})));
+        assert!(read.notes[0].text.starts_with("![|80]("));
+        let part = image::load_from_memory(read.pictures.values().next().unwrap()).unwrap().into_luma8();
+        assert_eq!(part.dimensions(), (16, 8));
+        assert!(part.iter().all(|it| *it > 250));
+    }
+}
+
+#[test]
+fn image_is_flipped_and_then_rotated() {
+    let mut file = Cursor::new(Vec::new());
+    image::GrayImage::from_vec(3, 2, vec![1, 2, 3, 4, 5, 6])
+        .unwrap()
+        .write_to(&mut file, image::ImageFormat::Png)
+        .unwrap();
+    let body = "<p><r><drawing><extent cx='1143000' cy='762000'/><blip embed='image'/><xfrm rot='5400000' flipH='1'/></drawing></r></p>";
+    let read = import_with_image(body, "", file.into_inner());
+    assert!(read.notes[0].text.starts_with("![|80]("));
+    let turned = image::load_from_memory(read.pictures.values().next().unwrap()).unwrap();
+    assert_eq!(turned.as_bytes(), [6, 3, 5, 2, 4, 1]);
+}
+
+#[test]
+fn check_marks_and_crosses_survive_as_bullets() {
+    let lists = list(1, &[("bullet", "✓", "")]) + &list(2, &[("bullet", "✗", "")]);
+    assert_imports(&items(&[(1, 0, "Pets"), (2, 0, "Smoking")]), &lists, "- ✓ Pets\n- ✗ Smoking");
+}
+
+#[test]
+fn numbered_tasks_keep_their_numbers() {
+    let source = "1. [x] a\n2. [ ] b\n3. c\n";
+    for written in [source.to_owned(), source.replace('\n', "\n\n")] {
+        let file = TextExport::new("", written).export(Format::Docx).unwrap();
+        assert_eq!(read_documents(&file.bytes, "a.docx").unwrap().notes[0].text, source);
+    }
+}
+
+#[test]
+fn concealed_text_and_renumbered_notes_are_reported() {
+    for (run, markdown, code) in [
+        ("<rPr><highlight val='black'/></rPr><t>b</t>", "a\n", "hidden_text"),
+        ("<rPr><highlight val='red'/></rPr><t>b</t>", "a ==b==\n", "text_colors"),
+        ("<rPr><color val='FFFFFF'/></rPr><t>b</t>", "a b\n", "text_colors"),
+        ("<endnoteReference id='1'/><footnoteReference id='1'/>", "a [^1][^2]\n", "numbering"),
+    ] {
+        let read = import(&format!("<p>«a »<r>{run}</r></p>"), "");
+        assert_eq!((&*read.notes[0].text, codes(&read.losses)), (markdown, json!({ code: 1 })));
+    }
+}
+
+#[test]
+fn tracked_header_row_is_accepted_without_breaking_the_table() {
+    let rest = table(&[["<p>«c»</p>", "<p>«d»</p>"], ["<p>«e»</p>", "<p>«f»</p>"]]);
+    let (short, long) = ("| c | d |\n| - | - |\n| e | f |\n", "| a | b |\n| - | - |\n| c | d |\n| e | f |\n");
+    for (change, versions) in [("del", [long, short]), ("ins", [short, long])] {
+        let row = "<tbl><tr><trPr><X id='1'/></trPr><tc><p><X id='2'>«a»</X></p></tc><tc><p><X id='3'>«b»</X></p></tc></tr>";
+        let note = import(&rest.replace("<tbl>", &row.replace('X', change)), "").notes.remove(0);
+        assert_eq!([&note.text, &accept_all(&note)].map(|it| it.replace("---", "-")), versions);
+        assert_eq!(note.threads.len(), 1, "{}", threads(&note));
     }
 }
 

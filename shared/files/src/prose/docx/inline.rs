@@ -4,7 +4,7 @@ use rustidocs_markdown::{DocumentImage, Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
 
 use super::read::{PAGE_END, Reader};
 use super::styles::{ParagraphRole, is_color, is_on};
-use super::{math, review, symbols};
+use super::{crop, math, review, symbols};
 use crate::element::Element;
 use crate::losses::LossKind;
 use crate::prose::escape_markup;
@@ -61,7 +61,12 @@ impl Reader<'_> {
         }
         let mut html: String =
             run.children.iter().filter_map(|child| self.run_content(child, &font)).collect();
-        if has("vanish") || html.is_empty() {
+        let [color, highlight] = ["color", "highlight"].map(|name| property(name)?.attribute("val"));
+        let is_redacted = matches!(
+            (color.as_deref(), highlight.as_deref()),
+            (None | Some("auto" | "000000"), Some("black"))
+        );
+        if has("vanish") || is_redacted || html.is_empty() {
             return loss(LossKind::HiddenText, !text.trim().is_empty());
         }
         // Text can also be raised or lowered by a number of half points. Small shifts only align it.
@@ -84,7 +89,9 @@ impl Reader<'_> {
             (is_monospace(&font), "code"),
         ];
         // The color of a style is a design choice, but text that was colored by hand may mean something.
-        let is_colored = run.child("rPr").and_then(|it| it.setting("color")).is_some_and(is_color);
+        let is_colored = run.child("rPr").and_then(|it| it.setting("color")).is_some_and(is_color)
+            || is_highlighted && highlight.as_deref() != Some("yellow")
+            || self.is_on_page && color.is_some_and(|it| it.eq_ignore_ascii_case("ffffff"));
         html +=
             &loss(LossKind::TextColors, is_colored && role == ParagraphRole::Body && !text.trim().is_empty());
         html += &loss(LossKind::Symbols, html.contains(char::REPLACEMENT_CHARACTER));
@@ -133,7 +140,12 @@ impl Reader<'_> {
             name @ ("footnoteReference" | "endnoteReference") => {
                 let (key, next) =
                     ((name.replace("Reference", ""), element.attribute("id")?), self.notes.len() + 1);
+                // Markdown has a single sequence of notes.
+                let is_renumbered =
+                    element.attribute("customMarkFollows").is_some_and(|it| it == "1" || it == "true")
+                        || self.notes.keys().next().is_some_and(|it| it.0 != key.0);
                 raw_markdown(&format!("[^{}]", self.notes.entry(key).or_insert(next)))
+                    + &loss(LossKind::Numbering, is_renumbered)
             }
             "drawing" | "pict" | "object" => self.drawing(element),
             "AlternateContent"
@@ -161,10 +173,13 @@ impl Reader<'_> {
         let number = |text: &str| text.parse::<f64>().ok();
         let style = first("shape", "style").unwrap_or_default();
         let points = style.split(';').find_map(|it| number(it.strip_prefix("width:")?.strip_suffix("pt")?));
-        let width = first("extent", "cx").and_then(|it| Some(number(&it)? / EMU_PER_PIXEL));
+        let turn = drawing.find_all("xfrm").pop().filter(|_| images.len() == 1 && boxes.is_empty());
+        let turn = turn.map(crop::Turn::read).unwrap_or_default();
+        let width = first("extent", if turn.quarters % 2 == 0 { "cx" } else { "cy" })
+            .and_then(|it| Some(number(&it)? / EMU_PER_PIXEL));
         let width = width.or(points.map(|it| it / 0.75)).filter(|_| images.len() == 1);
         let alt = first("docPr", "descr").unwrap_or_default();
-        let html = images.iter().map(|it| self.image(it, &alt, width));
+        let html = images.iter().map(|it| self.image(it, &alt, width, turn));
         let html = html.map(|it| it.unwrap_or(loss(LossKind::Pictures, true))).collect();
         let target = first("hlinkClick", "id").and_then(|id| self.targets.get(&id));
         let is_empty = images.is_empty() && boxes.is_empty();
@@ -177,13 +192,14 @@ impl Reader<'_> {
     }
 
     /// Stores an image and returns its HTML. `width` is in CSS pixels.
-    fn image(&mut self, image: &Element, alt: &str, width: Option<f64>) -> Option<String> {
-        let [data, crop] = ["blip", "srcRect"].map(|name| image.child(name).unwrap_or(image));
+    fn image(&mut self, image: &Element, alt: &str, width: Option<f64>, turn: crop::Turn) -> Option<String> {
+        let [data, shown] = ["blip", "srcRect"].map(|name| image.child(name).unwrap_or(image));
         let id = ["embed", "link", "id"].iter().find_map(|it| data.attribute(it))?;
         let bytes = self.package.bytes(&self.targets.get(&id)?.target, PICTURE_BYTES_MAX).ok()??;
-        let sides = ["l", "t", "r", "b", "cropleft", "croptop", "cropright", "cropbottom"];
-        let mut cuts = sides.iter().filter_map(|side| crop.attribute(side));
-        let lost = loss(LossKind::Cropping, cuts.any(|it| it != "0" && !it.starts_with('-')));
+        let change = Some((crop::insets(shown), turn)).filter(|it| *it != Default::default());
+        let cropped = change.and_then(|change| self.cropper.crop(&bytes, change));
+        let lost = loss(LossKind::Cropping, change.is_some() && cropped.is_none());
+        let bytes = cropped.unwrap_or(bytes);
         let DocumentImage { name, size, .. } = DocumentImage::from_bytes(&bytes).ok()?;
         (self.images.len() < PICTURES_MAX || self.images.contains_key(&name)).then_some(())?;
         let width = width.filter(|it| (it - size[0] as f64).abs() > 1.0).map(|it| format!("{it:.0}"));

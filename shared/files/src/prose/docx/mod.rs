@@ -4,8 +4,10 @@
 //!
 //! - `read`: imports paragraphs, lists and tables. `inline`: their content. `review`: comments and changes.
 //! - `styles`, `numbering`, `math`, `symbols`: what the file's styles, lists, equations and fonts mean.
+//! - `crop`: cuts images to the part that the file shows.
 //! - `write`: exports a document, using the styles in `styles.xml`. `tracking`: its comments and changes.
 
+mod crop;
 mod inline;
 mod math;
 mod numbering;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rustidocs_markdown::PAGE_BREAK;
 
+use super::crop::Cropper;
 use super::numbering::{Counters, ListItem};
 use super::review::{DELETIONS, INSERTIONS, Review};
 use super::styles::{ParagraphRole, Styles, is_color, is_on, left_indent};
@@ -46,12 +47,14 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
         imported,
         omitted: DELETIONS,
         counters: Counters::default(),
+        cropper: Cropper::default(),
         targets: BTreeMap::new(),
         images: BTreeMap::new(),
         notes: BTreeMap::new(),
         sections: Vec::new(),
         fields: Vec::new(),
         boxes: String::new(),
+        is_on_page: true,
     };
     let parts = [&*main, part("footnotes"), part("endnotes")];
     let revised = reader.convert(parts)?;
@@ -68,6 +71,7 @@ pub(super) struct Reader<'f> {
     /// The tracked changes that are not in the version being converted.
     pub(super) omitted: [&'static str; 2],
     counters: Counters,
+    pub(super) cropper: Cropper,
     /// The current part's link and image targets by id.
     pub(super) targets: BTreeMap<String, Relationship>,
     /// The keys of the stored images, by name.
@@ -80,6 +84,8 @@ pub(super) struct Reader<'f> {
     pub(super) fields: Vec<String>,
     /// Text boxes in the current paragraph. They are emitted after the paragraph ends.
     pub(super) boxes: String,
+    /// False in cells and text boxes, which can have a background of their own.
+    pub(super) is_on_page: bool,
 }
 
 /// The HTML generated for paragraphs and tables, along with the elements that have not been closed yet.
@@ -130,7 +136,9 @@ impl Reader<'_> {
 
     pub(super) fn blocks(&mut self, parent: &Element) -> String {
         let mut out = Blocks::default();
+        let outer = std::mem::replace(&mut self.is_on_page, parent.name() == "body");
         self.add_blocks(parent, &mut out);
+        self.is_on_page = outer;
         out.add("");
         out.html
     }
@@ -164,7 +172,9 @@ impl Reader<'_> {
         let ends_page = own("sectPr").is_some() && self.sections.pop() == Some(true);
         let (marks, is_omitted) = self.tracking(own("rPr"));
         out.joined += &marks;
-        if is_omitted && self.boxes.is_empty() {
+        let is_drop_cap =
+            own("framePr").and_then(|it| it.attribute("dropCap")).is_some_and(|it| it != "none");
+        if (is_omitted || is_drop_cap) && self.boxes.is_empty() {
             return;
         }
         let html = std::mem::take(&mut out.joined);
@@ -337,8 +347,12 @@ impl Blocks {
             self.html +=
                 if checkbox == "☐" { "<input type=checkbox>" } else { "<input type=checkbox checked>" };
         }
+        // Check marks, crosses and words say more than a plain bullet.
+        let has_meaning = item.label.contains(['✓', '✔', '✅', '✗', '✘', '✕', '✖', '❌', '×'])
+            || item.label.matches(char::is_alphabetic).count() > 1;
+        let label = if has_meaning { escape_markup(&item.label) + " " } else { String::new() };
         self.html +=
-            &format!("<p>{}{}</p>", rest.unwrap_or(words), loss(LossKind::Numbering, !item.is_exact));
+            &format!("<p>{label}{}{}</p>", rest.unwrap_or(words), loss(LossKind::Numbering, !item.is_exact));
         self.lists.push(item);
     }
 }

@@ -192,6 +192,16 @@ fn differences(old: &str, new: &str, mut cuts: Vec<(usize, usize, char)>) -> Vec
         mark = next;
     }
     found.retain(|(left, right, _)| old[left.clone()] != new[right.clone()]);
+    // A new header row differs on both sides of the delimiter row. Half of that would break the table.
+    found.dedup_by(|next, last| {
+        let is_half = is_header(&old[last.0.start..])
+            && old[last.0.end..next.0.start].lines().count() <= 3
+            && old[next.0.clone()].matches('\n').count() != new[next.1.clone()].matches('\n').count();
+        if is_half {
+            (last.0.end, last.1.end) = (next.0.end, next.1.end);
+        }
+        is_half
+    });
     // Joined differences may no longer need the words they were widened by.
     for (left, right, _) in &mut found {
         let (start, end) = common_ends(&old[left.clone()], &new[right.clone()]);

@@ -162,7 +162,9 @@ impl HtmlWriter {
     /// Separates the preceding text from what follows, with a paragraph break if possible.
     pub(super) fn write_separator(&mut self) {
         if self.is_in_line() {
-            self.space = if self.place == TextContext::Cell { "<br>" } else { " " };
+            // In a heading, a space could join two numbers.
+            let follows_number = self.html.trim_end_matches(is_mark).ends_with(char::is_numeric);
+            self.space = if self.place == TextContext::Cell || follows_number { "<br>" } else { " " };
         } else if self.has_words {
             self.end_paragraph();
         }
@@ -218,6 +220,11 @@ impl HtmlWriter {
         }
         let is_joined = is_tight && (kept < self.open.len() || ends_in_word(&self.html));
         self.close(kept, is_tight && (kept < wanted.len() || html.starts_with(char::is_alphanumeric)));
+        // `[^1](2020)` would be a link.
+        let has_suffix = is_tight && kept == wanted.len() && html.starts_with(['(', ':']);
+        if has_suffix && self.html.trim_end_matches(is_mark).ends_with(&format!("]\"></{SOURCE_TAG}>")) {
+            self.html += BACKSLASH;
+        }
         let space = if space == "<br>" && self.is_in_line() { &source(space) } else { space };
         self.html.push_str(if self.has_words { space } else { "" });
         let start = self.html.len();
