@@ -59,7 +59,9 @@ fn attachments_are_downloads_and_follow_pasted_text() {
     let upload = |name: &str, body| {
         send_request(&stage, &root.token, &format!("POST /documents/{plan}/pictures{name}"), body)
     };
-    assert_eq!(upload("?name=a.png", "<script>").status, 400);
+    for (name, body) in [("?name=a.png", "<script>"), ("?name=a.pdf", ""), ("?name=", "a")] {
+        assert_eq!(upload(name, body).status, 400, "{name}");
+    }
     let [page, image] = [("?name=../a%20b.html", "<script>"), ("", GIF)]
         .map(|(name, body)| upload(name, body).json()["address"].as_str().unwrap().to_owned());
     let read = |token: &str, id: &str| {

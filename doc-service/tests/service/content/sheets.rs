@@ -454,3 +454,21 @@ async fn slow_rule_is_reported_and_does_not_delay_values() {
     ana.wait_for_text("A1", "3").await;
     assert_eq!(ana.latest["calculation"], "running");
 }
+
+#[tokio::test]
+async fn opening_a_slow_workbook_shows_that_it_is_calculating() {
+    let stage = setup();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    ana.type_into("A1", "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))").await;
+    let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
+    ben.wait("the calculation is reported", |ben| ben.latest["calculation"] == "running").await;
+    // The request waits for up to 20 seconds.
+    if rustidocs_runtime::testing::cases(false, true) {
+        let reply = request(&stage.service, "GET", "/documents/budget?format=json", None);
+        let body = reply.json().to_string();
+        assert!(
+            body.contains(if reply.status == 503 { "still being calculated" } else { "#LIMIT!" }),
+            "{body}"
+        );
+    }
+}
