@@ -128,7 +128,7 @@ fn format_value(value: &str, code: &str) -> Option<String> {
     let number = value.parse().ok().filter(|number: &f64| number.is_finite()).or_else(|| {
         if let CellInput::Number(number, _) = CellInput::parse(value, &context) { Some(number) } else { None }
     });
-    match number.filter(|_| code != "@") {
+    match number.filter(|_| !format.is_for_text()) {
         Some(number) => format.try_format(number, &context.locale),
         None => Some(format.format_text(value)),
     }

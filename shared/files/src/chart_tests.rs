@@ -105,6 +105,23 @@ fn named_series_grows_and_literal_series_keeps_its_values() {
 }
 
 #[test]
+fn scatter_series_without_x_values_does_not_hide_the_others() {
+    let mut chart = Chart::new_scatter();
+    chart.add_series().set_categories("S!E1:E3").set_values("S!C1:C3");
+    chart.add_series().set_categories("S!C1:C3").set_values("S!D1:D3");
+    let svg = plot(&document(&file(&chart)).0).svg(false).unwrap();
+    assert_eq!(coordinates(&svg, "circle").len(), 3, "{svg}");
+}
+
+#[test]
+fn blank_cell_is_plotted_as_zero_if_the_file_says_so() {
+    let mut line = chart(ChartType::Line, &["S!C1:C3"]);
+    let mut document = import(&file(line.show_empty_cells_as(rust_xlsxwriter::ChartEmptyCells::Zero)));
+    document.enter_input(FIRST_SHEET, at("C2"), "").unwrap();
+    assert_eq!(plot(&xlsx_round_trip(&document)).series[0].values, [5.0, 0.0, 3.0].map(Some));
+}
+
+#[test]
 fn combo_chart_keeps_its_secondary_axis() {
     let mut area = Chart::new_area();
     area.add_series().set_values("S!D1:D3").set_secondary_axis(true);
@@ -124,6 +141,21 @@ fn chart_whose_meaning_would_change_is_reported_as_lost() {
     assert_eq!(lost(&two(ChartType::Doughnut)), [1, 0]);
     assert_eq!(lost(two(ChartType::Line).set_up_down_bars(true)), [1, 0]);
     assert_eq!(lost(two(ChartType::Column).combine(&two(ChartType::LineStacked))), [1, 0]);
+    let mut from_target = two(ChartType::Column);
+    from_target.y_axis().set_crossing(rust_xlsxwriter::ChartAxisCrossing::AxisValue(4.0));
+    assert_eq!(lost(&from_target), [1, 0]);
+    from_target.y_axis().set_min(4);
+    assert_eq!(lost(&from_target), [0, 0]);
+    let mut linked = two(ChartType::Column);
+    linked.title().set_name("=S!$A$1");
+    assert_eq!(lost(&linked), [0, 1]);
+    for label in
+        [ChartDataLabel::new().show_series_name(), ChartDataLabel::new().show_value().set_num_format("0%")]
+    {
+        let mut labeled = Chart::new_line();
+        labeled.add_series().set_values("S!C1:C3").set_data_label(label);
+        assert_eq!(lost(&labeled), [0, 1]);
+    }
     let mut trend = Chart::new_line();
     trend
         .add_series()

@@ -43,10 +43,12 @@ impl LossPlaces {
 pub enum LossKind {
     /// Charts.
     Charts,
-    /// Trendlines, error bars and custom labels. The charts themselves are preserved.
+    /// Trendlines, error bars, custom labels and titles linked to cells. The charts themselves are preserved.
     ChartDetails,
     /// Links to other workbooks. Their cached values are kept on hidden sheets.
     ExternalLinks,
+    /// References such as `Jan:Mar!A1`. They become a list of the sheets that are in the range now.
+    SheetRanges,
     /// Images.
     Pictures,
     /// Cell notes.
@@ -248,7 +250,12 @@ impl LossKind {
             ),
             LossKind::FrozenPanes => uncounted(msgid("frozen rows and columns")),
             LossKind::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            LossKind::ChartDetails => uncounted(msgid("chart trendlines, error bars, or custom labels")),
+            LossKind::ChartDetails => {
+                uncounted(msgid("chart trendlines, error bars, custom labels, or links from titles to cells"))
+            }
+            LossKind::SheetRanges => {
+                uncounted(msgid("references to a range of sheets (sheets added later are not included)"))
+            }
             LossKind::ExternalLinks => {
                 uncounted(msgid("links to other files (last known values kept on hidden sheets)"))
             }

@@ -49,7 +49,8 @@ fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
         "<sheets>{listed}</sheets><externalReference r:id='r99'/><definedNames>{names}</definedNames>"
     );
     related += &relation(99, "externalLink", "link.xml");
-    let link = "<externalBook><sheetName val='Other'/><sheetName val='Prices'/><sheetData sheetId='1'>\
+    let link = "<externalBook><sheetName val='Other'/><sheetName val='Prices'/>\
+                <definedName name='Tea' refersTo='=Prices!$B$2'/><sheetData sheetId='1'>\
                 <cell r='A2' t='str'><v>Tea</v></cell><cell r='B2'><v>3</v></cell></sheetData></externalBook>";
     parts.extend([
         ("xl/link.xml".to_owned(), link.to_owned()),
@@ -146,6 +147,7 @@ fn formulas_match_excel_cached_values() {
         "D1 =NETWORKDAYS(B1,B2) → 0 | D2 =DATEDIF(B1,B2,\"m\") → 0 | D3 =WEEKDAY(B1) → 7",
         // Functions
         "D1 =SUM(A1:CHOOSE(2,A2,A3,A4)) → 60 | D2 =SUM(IF(A1>10,A1,A3):A4) → 70 | D3 =VALUE(\"(5)\") → -5",
+        "D1 =TEXT(\"0042\",\"\\x@\") → x0042 | D2 =IFERROR(VALUE(\"(-5)\"),1) → 1 | D3 =VALUE(\"($1,200)\") → -1200",
         "D1 =TEXT(\"0042\",\"@\")&\"!\" → 0042! | B1 =NA() → #N/A | D2 =_xlfn.AGGREGATE(4,6,B1)+_xlfn.AGGREGATE(9,6,A1) → 10",
         "D9 =IFERROR(Costs[[#This Row],[Item]],7) → 7",
         "B1 1 | B2 2 | D1 {=SUM(_xlfn.XLOOKUP(20,TRANSPOSE(A1:A2),A1:B4))} → 3 | E1 0 | D2 =VLOOKUP(F1,E1:E2,1) → 0",
@@ -171,6 +173,27 @@ fn resolves_unusual_sheet_names_and_multi_sheet_references() {
         &[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")],
         "",
     );
+}
+
+#[test]
+fn range_of_sheets_is_reported_because_new_sheets_do_not_join_it() {
+    for (formula, count) in [("A1 =SUM(Jan:Feb!A1) → 5", 1), ("A1 =SUM(Jan!A1,Feb!A1) → 5", 0)] {
+        let (_, losses) = document(&xlsx(&[("S", formula), ("Jan", "A1 2"), ("Feb", "A1 3")], ""));
+        assert_eq!(losses.count(LossKind::SheetRanges), count);
+    }
+}
+
+#[test]
+fn sheet_scoped_names_are_exported_for_indirect() {
+    let names = "<definedName name='Total' localSheetId='1'>Jan!$A$1</definedName>\
+                 <definedName name='Total' localSheetId='2'>Feb!$A$1</definedName>";
+    let sheets = [("S", "A1 Jan | B1 =INDIRECT(A1&\"!Total\") → 2"), ("Jan", "A1 2"), ("Feb", "A1 3")];
+    let document = open_and_verify(&sheets, names);
+    let mut exported =
+        zip::ZipArchive::new(std::io::Cursor::new(file(&document, Format::Xlsx).bytes)).unwrap();
+    let xml = std::io::read_to_string(exported.by_name("xl/workbook.xml").unwrap()).unwrap();
+    assert!(xml.contains(r#"name="Total" localSheetId="2">'Feb'!$A$1"#), "{xml}");
+    assert_follows(xlsx_round_trip(&document), "B1", &[["A1", "Feb", "3"]]);
 }
 
 #[test]
@@ -225,6 +248,10 @@ fn formula_that_reads_another_file_uses_its_cached_values() {
     assert_eq!((formula_losses(&losses), losses.count(LossKind::ExternalLinks)), ([1, 0, 0, 0], 1));
     assert_eq!(input_and_value(&document, "B3").0, "8", "a cell that is not cached must not read as 0");
     assert_follows(xlsx_round_trip(&document), "B1", &[["A1", "5", "15"]]);
+    let (named, losses) =
+        self::document(&xlsx(&[("S", "A1 10 | B1 =[1]!tea*A1 → 30 | B2 =[1]!Gone → 4")], ""));
+    assert_eq!(formula_losses(&losses), [1, 0, 0, 0]);
+    assert_follows(named, "B1", &[["A1", "5", "15"]]);
     assert_eq!(open_and_verify(&[("S", TENS)], "").workbook().sheets().len(), 1);
 }
 

@@ -404,8 +404,9 @@ export const messages = {
       links: (count: number) => trn('{count} link', '{count} links', count),
       pivot_tables: (count: number) =>
         trn('{count} pivot table (converted to values)', '{count} pivot tables (converted to values)', count),
-      chart_details: () => tr('chart trendlines, error bars, or custom labels'),
+      chart_details: () => tr('chart trendlines, error bars, custom labels, or links from titles to cells'),
       external_links: () => tr('links to other files (last known values kept on hidden sheets)'),
+      sheet_ranges: () => tr('references to a range of sheets (sheets added later are not included)'),
       rule_details: () => tr('some conditional formatting and dropdown settings'),
       tables: (count: number) => trn('{count} table (converted to a range)', '{count} tables (converted to ranges)', count),
       all_but_cells: () => tr('formatting, column widths, charts, images, and notes (save as .xlsx to keep them)'),

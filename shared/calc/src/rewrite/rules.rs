@@ -62,7 +62,7 @@ const RULES: &[Rule] = &[
         1,
         "IF(LEN(_a)-LEN(SUBSTITUTE(_a,\".\",\"\"))>1,VALUE(\"-\"),\
          IFERROR(VALUE(_a),IFERROR(TIMEVALUE(_a)+IFERROR(DATEVALUE(_a),0),\
-         IF(LEFT(_a)&RIGHT(_a)=\"()\",-VALUE(MID(_a,2,LEN(_a)-2)),VALUE(_a)))))",
+         IF(LEFT(_a)&RIGHT(_a)=\"()\",VALUE(\"-\"&MID(_a,2,LEN(_a)-2)),VALUE(_a)))))",
         "times and (5) are rejected, and 05.06.2024 is parsed as a date in May",
     ),
     rule("NUMBERVALUE", 3, "IF(ISNUMBER(_a),_a,NUMBERVALUE(_a,_b,_c))", "numbers are treated as text"),

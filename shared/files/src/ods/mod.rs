@@ -87,6 +87,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         arrays.clear_spill_ranges(&mut sheet, &mut losses);
         book.sheets.push(sheet);
     }
+    losses.add_if(LossKind::SheetRanges, scope.has_sheet_ranges.get());
     Ok((book, losses))
 }
 

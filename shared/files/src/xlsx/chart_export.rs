@@ -1,8 +1,8 @@
 //! Chart export (ECMA-376 part 1, DrawingML).
 
 use rust_xlsxwriter::{
-    Chart, ChartDataLabel, ChartFormat, ChartLegendPosition, ChartLine, ChartMarker, ChartMarkerType,
-    ChartPoint, ChartRange, ChartSolidFill, ChartType,
+    Chart, ChartDataLabel, ChartEmptyCells, ChartFormat, ChartLegendPosition, ChartLine, ChartMarker,
+    ChartMarkerType, ChartPoint, ChartRange, ChartSolidFill, ChartType,
 };
 use rustidocs_sheet::chart::{ChartAxis, ChartSeries, NO_FILL};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet, ImportedWorkbook};
@@ -71,6 +71,8 @@ pub(super) fn write(sheet: &ImportedSheet, book: &ImportedWorkbook, ours: &Impor
         ));
         if options.data_labels.map_or(series.has_labels, |all| all && color != Some(NO_FILL)) {
             theirs.set_data_label(ChartDataLabel::new().show_value());
+        } else if *kind == ChartKind::Pie {
+            theirs.set_data_label(ChartDataLabel::new().show_percentage());
         }
     }
     // Without their format, LibreOffice shows dates on the axis as numbers.
@@ -95,6 +97,9 @@ pub(super) fn write(sheet: &ImportedSheet, book: &ImportedWorkbook, ours: &Impor
     }
     if ours.series.iter().any(|series| series.shows_hidden) {
         chart.show_hidden_data();
+    }
+    if options.blanks_as_zero == Some(true) {
+        chart.show_empty_cells_as(ChartEmptyCells::Zero);
     }
     if !ours.title.is_empty() {
         chart.title().set_name(&literal(&ours.title));

@@ -40,6 +40,13 @@ pub(super) fn read(
     };
     let [category_axis, value_axis] =
         [0, 1].map(|index| axis(main, index).map(read_axis).unwrap_or_default());
+    // Bars grow up and down from where the axes cross, but ours start at zero or at the edge.
+    let base = axis(main, 0).and_then(|it| it.setting("crossesAt")?.parse::<f64>().ok()).unwrap_or(0.0);
+    let edge = value_axis.bounds.and_then(|[min, _]| min).or(value_axis.logarithmic.map(|_| 1.0));
+    let visible = |value: f64| value.max(edge.unwrap_or(f64::MIN));
+    if matches!(kind, ChartKind::Bar | ChartKind::Column | ChartKind::Area) && visible(base) != visible(0.0) {
+        return None;
+    }
     let mut options = ChartOptions { category_axis, value_axis, ..ChartOptions::default() };
     if kind == ChartKind::Bar && axis(main, 0).is_some() {
         // By default, Excel lists bars from the bottom, and we from the top.
@@ -98,6 +105,9 @@ pub(super) fn read(
             });
         }
     }
+    let has_lines = series.iter().any(|it| [ChartKind::Line, ChartKind::Scatter].contains(&it.kind_in(kind)));
+    options.blanks_as_zero =
+        theirs.setting("dispBlanksAs").filter(|it| has_lines && it == "zero").map(|_| true);
     let first = series.first().filter(|_| series.len() <= CHART_SERIES_MAX)?;
     let [name, points, values] = first.cells.each_ref().map(|text| parse_references(text).pop());
     let ranges = series.iter().flat_map(|it| &it.cells).flat_map(|text| parse_references(text));
@@ -113,12 +123,17 @@ pub(super) fn read(
     });
     let details = ["trendline", "errBars", "hiLowLines", "datalabelsRange", "multiLvlStrRef"];
     let is_custom = |labels: &&Element| {
-        labels
-            .find_all("dLbl")
-            .iter()
-            .any(|it| it.child("tx").is_some() || it.is_enabled("showVal") && !labels.is_enabled("showVal"))
+        let has_format = labels
+            .child("numFmt")
+            .is_some_and(|it| it.is_false("sourceLinked") && !it.has("formatCode", "General"));
+        labels.is_enabled("showSerName")
+            || has_format && labels.is_enabled("showVal")
+            || labels.find_all("dLbl").iter().any(|it| {
+                it.child("tx").is_some() || it.is_enabled("showVal") && !labels.is_enabled("showVal")
+            })
     };
-    let has_details = details.iter().any(|name| !area.find_all(name).is_empty());
+    let has_details = details.iter().any(|name| !area.find_all(name).is_empty())
+        || theirs.find_all("title").iter().any(|it| !it.joined_text("f").is_empty());
     losses.add_if(LossKind::ChartDetails, has_details || area.find_all("dLbls").iter().any(is_custom));
     losses.add_if(LossKind::ExternalLinks, area.joined_text("f").replace("[0]", "").contains('['));
     Some(ImportedChart {

@@ -23,9 +23,17 @@ pub(super) fn read(
     let (mut sheets, mut count) = (Vec::new(), 0);
     for (part, link) in parts.iter().zip(1..) {
         let (mut cached, mut current) = (Vec::<(String, Vec<ImportedCell>)>::new(), None::<usize>);
-        let read =
-            package.visit_trees_within(part, "sheetData", &["sheetName", "cell"], |it| match it.name() {
+        let read = package.visit_trees_within(
+            part,
+            "sheetData",
+            &["sheetName", "definedName", "cell"],
+            |it| match it.name() {
                 "sheetName" => cached.push((it.attribute("val").unwrap_or_default(), Vec::new())),
+                "definedName" if it.attribute("sheetId").is_some() => {}
+                "definedName" => {
+                    let [name, cells] = ["name", "refersTo"].map(|key| it.attribute(key).unwrap_or_default());
+                    scope.add_linked_name(link, &name, &cells);
+                }
                 "sheetData" => current = number(&it.start, "sheetId"),
                 _ => {
                     count += 1;
@@ -43,7 +51,8 @@ pub(super) fn read(
                         cells.push(ImportedCell { at, formula: error_formula(&value), value });
                     }
                 }
-            });
+            },
+        );
         cached.retain(|(_, cells)| read.is_ok() && count <= CELLS_MAX && !cells.is_empty());
         for (name, cells) in cached {
             let sheet = ImportedSheet { cells, ..scope.hidden_sheet(&format!("{name:.20}{MARK}{link})")) };

@@ -211,6 +211,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     losses.add(LossKind::ExternalLinks, linked.len());
     book.sheets.extend(linked);
     book.names = names;
+    losses.add_if(LossKind::SheetRanges, scope.has_sheet_ranges.get());
     Ok((book, losses))
 }
 

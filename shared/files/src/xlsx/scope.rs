@@ -4,7 +4,7 @@
 //! A defined name with relative references (no `$`) refers to different cells depending on where it is used,
 //! so it is expanded inline.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
@@ -31,12 +31,14 @@ pub(crate) struct WorkbookScope {
     pub(super) tables: Vec<(usize, SheetTable, bool)>,
     /// The new name for each sheet-scoped name, keyed by sheet and lowercased name.
     local: BTreeMap<(usize, String), String>,
-    /// The formulas of defined names that contain relative references, keyed by lowercased name.
+    /// The formulas of defined names that are expanded inline, keyed by lowercased name.
     relative: BTreeMap<String, String>,
     /// The sheets that replace those of other files, keyed by a lowercased name such as `[1]prices`.
     links: BTreeMap<String, usize>,
     /// The names of those sheets that a formula has referred to.
     pub(super) used_links: RefCell<BTreeSet<String>>,
+    /// True once a reference such as `Jan:Mar!A1` has been expanded.
+    pub(crate) has_sheet_ranges: Cell<bool>,
 }
 
 /// A formula's sheet and cell, if any.
@@ -63,6 +65,15 @@ impl WorkbookScope {
         if self.sheets.len() + 1 < shared::limits::SHEETS_MAX {
             self.links.insert(external.to_lowercase(), self.sheets.len());
             self.sheets.push(sheet.to_owned());
+        }
+    }
+
+    /// Registers a name of another file, as in `[1]!Rate`, if it refers to one absolute range.
+    pub(super) fn add_linked_name(&mut self, link: usize, name: &str, formula: &str) {
+        let (sheet, cells) = formula.trim_start_matches('=').split_once('!').unwrap_or_default();
+        if cells.starts_with('$') && Reference::read(cells).is_some_and(|(_, length)| length == cells.len()) {
+            let reference = format!("'[{link}]{}'!{cells}", sheet.trim_matches('\''));
+            self.relative.insert(format!("[{link}]!{}", name.to_lowercase()), reference);
         }
     }
 
@@ -149,7 +160,7 @@ impl WorkbookScope {
             let relative = (!self.relative.is_empty()).then(|| self.relative.get(&name.to_lowercase()));
             let Some(stored) = relative.flatten() else {
                 out.push_str(name);
-                return Some(());
+                return (!name.starts_with('[')).then_some(());
             };
             let cell = place.1.filter(|_| depth < DEPTH_MAX && out.len() < formula::UNITS_MAX)?;
             let meant = self.convert(&rebase_to_cell(stored, cell).ok()?, place, keeps_tables, depth + 1)?;
@@ -186,6 +197,7 @@ impl WorkbookScope {
             } else {
                 let is_name = !after.starts_with('(');
                 match (self.local_name(place.0, word), self.table(word, place).filter(|_| is_name)) {
+                    _ if first == '[' && !is_name => return None,
                     (Some(name), _) if is_name => push_name(&mut out, name)?,
                     (_, Some(table)) if !(keeps_tables && table.2) => {
                         out.push_str(&self.structured_reference(table, "[]", place, false)?)
@@ -278,6 +290,7 @@ impl WorkbookScope {
             push_name(out, self.local_name(Some(first), name).map_or(name, String::as_str))?;
             return Some(after);
         };
+        self.has_sheet_ranges.update(|it| it || first != last);
         for sheet in first.min(last)..=first.max(last) {
             out.push_str(if sheet > first.min(last) { "," } else { "" });
             push_sheet_name(out, &self.sheets[sheet]);
@@ -289,12 +302,13 @@ impl WorkbookScope {
 
 /// Returns the byte length of the leading word or quoted string, or `None` for an unterminated quote.
 fn word_length(text: &str) -> Option<usize> {
-    // A sheet of another file, as in `[1]Prices!B2`.
+    // A sheet or name of another file, as in `[1]Prices!B2` or `[1]!Rate`.
     if let Some((link, name)) = text.strip_prefix('[').and_then(|rest| rest.split_once(']'))
         && link.parse::<u16>().is_ok()
+        && let name = name.strip_prefix('!').unwrap_or(name)
         && name.starts_with(|c: char| c.is_alphanumeric() || c == '_')
     {
-        return Some(link.len() + 2 + word_length(name)?);
+        return Some(text.len() - name.len() + word_length(name)?);
     }
     let Some(quote) = text.chars().next().filter(|first| matches!(first, '"' | '\'')) else {
         return Some(text.find(|c: char| !c.is_alphanumeric() && !"_.$\\".contains(c)).unwrap_or(text.len()));

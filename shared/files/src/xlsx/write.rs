@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{Cursor, Read, Write};
 
+use rust_xlsxwriter::utility::quote_sheet_name;
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Formula, Note, Worksheet, XlsxError};
 use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::DimensionRange;
@@ -100,6 +101,8 @@ pub(crate) fn write(
         writer.write(out).map_err(corrupt_file_error)?;
         drawings::write(out, sheet, &book, &mut losses);
     }
+    let mut formulas = book.sheets.iter().flat_map(|it| &it.cells).filter_map(|it| it.formula.as_ref());
+    let has_indirect = !book.names.is_empty() && formulas.any(|it| it.to_uppercase().contains("INDIRECT("));
     for (name, formula) in book
         .names
         .iter()
@@ -108,6 +111,17 @@ pub(crate) fn write(
         let formula = tables.to_file_syntax(formula, None);
         let is_refused = !formula::is_exportable(&formula) || file.define_name(name, &formula).is_err();
         losses.add_if(LossKind::Names, is_refused);
+        // Here, `INDIRECT("Jan!Total")` finds `Total_Jan`. Other apps need a name that is scoped to the sheet.
+        for sheet in book.sheets.iter().filter(|_| has_indirect && !is_refused).map(|it| &it.name) {
+            let local = name.strip_suffix(&format!("_{}", sheet.replace(|c: char| !c.is_alphanumeric(), "")));
+            let local =
+                local.filter(|it| !book.names.iter().any(|(other, _)| other.eq_ignore_ascii_case(it)));
+            if let Some(local) =
+                local.filter(|it| Position::from_a1(it).is_none() && !sheet.contains(['\'', '!']))
+            {
+                _ = file.define_name(format!("{}!{local}", quote_sheet_name(sheet)), &formula);
+            }
+        }
     }
     let bytes = file.save_to_buffer().map_err(corrupt_file_error)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");

@@ -160,6 +160,11 @@ impl NumberFormat {
         parts.collect()
     }
 
+    /// Returns true if the format only has a text section, such as `@` or `"No. "@`.
+    pub fn is_for_text(&self) -> bool {
+        matches!(&self.sections[..], [only] if only.parts.contains(&FormatToken::Value))
+    }
+
     /// Returns the color that the format specifies for a number (for example with `[Red]`), in `#rrggbb`
     /// notation.
     pub fn color(&self, number: f64) -> Option<&'static str> {

@@ -192,7 +192,8 @@ impl Values {
             && self.are_dates(&labels)
             && across.len() > 1
             && across.windows(2).all(|two| two[0].is_some() && two[0] < two[1]);
-        if is_scatter && across.iter().all(Option::is_none) {
+        let own = plot.series.iter().flat_map(|series| series.across.iter().flatten());
+        if is_scatter && own.chain(&across).all(Option::is_none) {
             return Err(PlotError::NoCoordinates);
         }
         if is_scatter || is_timeline {
@@ -256,7 +257,7 @@ impl Values {
             let name = sanitize_label(&(name.collect::<Vec<_>>().join(" ") + &look.name));
             let line = if is_row { (range.first_row + 1).to_string() } else { column_name(range.first_col) };
             let is_filled = chart.options.color(&index.to_string()) != Some(NO_FILL);
-            let series = Series {
+            let mut series = Series {
                 name: if name.is_empty() { line } else { name.clone() },
                 index,
                 values: self.numbers(&values),
@@ -268,6 +269,15 @@ impl Values {
                 is_secondary: look.is_secondary,
             };
             if series.values.iter().any(Option::is_some) {
+                if chart.options.blanks_as_zero == Some(true) {
+                    let is_blank =
+                        values.iter().map(|(sheet, key)| self.display_text(sheet, *key).is_empty());
+                    series
+                        .values
+                        .iter_mut()
+                        .zip(is_blank)
+                        .for_each(|(it, is_blank)| *it = it.or(is_blank.then_some(0.0)));
+                }
                 sources.push(Source { series, has_name: !name.is_empty(), points, values });
             }
         }
