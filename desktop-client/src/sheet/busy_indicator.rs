@@ -10,6 +10,7 @@ use relm4::gtk;
 use rustidocs_calc::CalcStatus;
 
 use crate::i18n::tr;
+use crate::ui::weak;
 
 /// Delay before the indicator appears. Most jobs finish sooner.
 pub const NOTICE_AFTER: Duration = Duration::from_millis(300);
@@ -83,13 +84,11 @@ impl CalculationIndicator {
         }
         self.running.set(running.or_else(|| {
             let label = Rc::new(self.label.clone());
-            let weak = Rc::downgrade(&label);
-            gtk::glib::timeout_add_local_once(NOTICE_AFTER, move || {
-                if let Some(label) = weak.upgrade() {
-                    label.set_label(tr("Calculating…"));
-                    label.set_visible(true);
-                }
+            let show = weak::callback(&label, |label| {
+                label.set_label(tr("Calculating…"));
+                label.set_visible(true);
             });
+            gtk::glib::timeout_add_local_once(NOTICE_AFTER, show);
             Some(label)
         }));
     }

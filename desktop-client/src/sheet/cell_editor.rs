@@ -169,7 +169,7 @@ fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutc
     Some(CellEditOutcome::Commit(Some(way)))
 }
 
-fn arrow(key: Key) -> Option<Direction> {
+pub(super) fn arrow(key: Key) -> Option<Direction> {
     match key {
         Key::Up => Some(Direction::Up),
         Key::Down => Some(Direction::Down),

@@ -11,6 +11,7 @@ use gtk::subclass::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::gtk;
 
+use super::cell_editor::arrow;
 use super::grid::{Grid, rectangle};
 use super::selection::{Direction, Position};
 use crate::ui::weak;
@@ -194,7 +195,7 @@ impl ChartView {
             return Some(gdk::Rectangle::new(0, 0, 1, 1));
         }
         self.imp().hidden.set((left - x, top - y));
-        let (left, top, width, height) = (left, top, right - left, bottom - top);
+        let (width, height) = (right - left, bottom - top);
         let (left, top) = grid.translate_coordinates(overlay, left, top)?;
         Some(gdk::Rectangle::new(left as i32, top as i32, width as i32, height as i32))
     }
@@ -355,13 +356,6 @@ fn event_for_key(key: Key, modifiers: ModifierType) -> Option<ChartEvent> {
     /// Keyboard resize step, in pixels.
     const STEP: f64 = 20.0;
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
-    let direction = match key {
-        Key::Up => Some((Direction::Up, 0.0, -STEP)),
-        Key::Down => Some((Direction::Down, 0.0, STEP)),
-        Key::Left => Some((Direction::Left, -STEP, 0.0)),
-        Key::Right => Some((Direction::Right, STEP, 0.0)),
-        _ => None,
-    };
     if modifiers.contains(ModifierType::CONTROL_MASK) {
         return match key {
             Key::z if !shift => Some(ChartEvent::Undo),
@@ -369,14 +363,16 @@ fn event_for_key(key: Key, modifiers: ModifierType) -> Option<ChartEvent> {
             _ => None,
         };
     }
-    match (direction, key) {
-        (Some((_, x, y)), _) if shift => Some(ChartEvent::Grow(x, y)),
-        (Some((direction, ..)), _) => Some(ChartEvent::Step(direction)),
-        (_, Key::Return | Key::KP_Enter | Key::F2) => Some(ChartEvent::Edit),
-        (_, Key::Delete | Key::BackSpace) => Some(ChartEvent::Delete),
-        (_, Key::Escape) => Some(ChartEvent::Leave),
-        (_, Key::Menu) => Some(ChartEvent::Menu(12.0, 12.0)),
-        (_, Key::F10) if shift => Some(ChartEvent::Menu(12.0, 12.0)),
-        _ => None,
+    match key {
+        Key::Up if shift => Some(ChartEvent::Grow(0.0, -STEP)),
+        Key::Down if shift => Some(ChartEvent::Grow(0.0, STEP)),
+        Key::Left if shift => Some(ChartEvent::Grow(-STEP, 0.0)),
+        Key::Right if shift => Some(ChartEvent::Grow(STEP, 0.0)),
+        Key::Return | Key::KP_Enter | Key::F2 => Some(ChartEvent::Edit),
+        Key::Delete | Key::BackSpace => Some(ChartEvent::Delete),
+        Key::Escape => Some(ChartEvent::Leave),
+        Key::Menu => Some(ChartEvent::Menu(12.0, 12.0)),
+        Key::F10 if shift => Some(ChartEvent::Menu(12.0, 12.0)),
+        _ => arrow(key).map(ChartEvent::Step),
     }
 }

@@ -139,13 +139,12 @@ impl Component for SheetPage {
             PageInput::Peers(peers) => self.binding.set_peers(peers),
             PageInput::Person(name) => self.binding.set_user_name(name),
             PageInput::Editable(editable) => self.binding.set_editable(editable),
-            PageInput::Title(_) => {}
+            PageInput::Title(_) | PageInput::Online(_) => {}
             PageInput::Retry => self.binding.retry(),
             PageInput::Undo => self.binding.undo(),
             PageInput::Redo => self.binding.redo(),
             PageInput::Find => self.find.open(None),
             PageInput::Place(place) => self.place.set(Some(place)),
-            PageInput::Online(_) => {}
             PageInput::Returned => {
                 self.told_undo.take();
                 self.schedule_summary(&sender);

@@ -10,6 +10,7 @@ use rustidocs_sheet::SheetId;
 
 use crate::i18n::tr;
 use crate::ui::accessible::flat_icon_button;
+use crate::ui::widgets::hbox;
 
 /// User actions on the tabs. Tab indexes count hidden sheets.
 #[derive(Debug, Clone, PartialEq)]
@@ -55,8 +56,6 @@ pub struct Tabs {
 impl Tabs {
     /// Creates an empty tab row.
     pub(super) fn new() -> Tabs {
-        let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-        root.add_css_class("sheet-tabs");
         let buttons = gtk::Box::new(gtk::Orientation::Horizontal, 0);
         buttons.add_css_class("linked");
         let add = flat_icon_button("list-add-symbolic", tr("Add sheet"));
@@ -65,8 +64,8 @@ impl Tabs {
             .propagate_natural_width(true)
             .child(&buttons)
             .build();
-        root.append(&add);
-        root.append(&scroll);
+        let root = hbox(6, &[&add, &scroll]);
+        root.add_css_class("sheet-tabs");
         let on_event: OnEvent = Rc::default();
         let on_add = Rc::clone(&on_event);
         add.connect_clicked(move |_| emit(&on_add, TabEvent::Add));

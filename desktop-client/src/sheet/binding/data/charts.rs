@@ -112,10 +112,9 @@ impl Binding {
         let values = self.values.borrow().clone();
         let mut shown = self.charts.shown.borrow_mut();
         for (id, ChartInstance { view, drawn }) in shown.iter_mut() {
-            let plot = self
-                .with_sheet(|workbook, sheet| Some(values.plot(workbook, sheet, sheet.chart(id)?)))
-                .flatten();
-            let Some(plot) = plot else { continue };
+            let plot =
+                self.with_sheet(|workbook, sheet| Some(values.plot(workbook, sheet, sheet.chart(id)?)));
+            let Some(plot) = plot.flatten() else { continue };
             if drawn.as_ref().is_some_and(|(known, dark)| *known == plot && *dark == is_dark) {
                 continue;
             }
@@ -143,25 +142,20 @@ impl Binding {
     pub(crate) fn insert_chart(self: &Rc<Self>) {
         let before: Vec<String> = self.charts.shown.borrow().keys().cloned().collect();
         let sheet = self.shown.borrow().clone();
-        let on = sheet.clone();
-        self.run_with_callback(
-            &sheet,
-            Operation::InsertChart { range: self.range_ref(), more: self.extra_ranges() },
-            move |binding| {
-                if binding.parts.editor.is_editing() || *binding.shown.borrow() != on {
-                    return;
-                }
-                let shown = binding.charts.shown.borrow();
-                let new =
-                    shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
-                drop(shown);
-                if let Some(view) = new {
-                    binding.parts.grid.reveal(view.bottom_right_cell(&binding.parts.grid));
-                    binding.parts.grid.reveal(view.top_left_cell());
-                    view.grab_focus();
-                }
-            },
-        );
+        let insert = Operation::InsertChart { range: self.range_ref(), more: self.extra_ranges() };
+        self.run_with_callback(&sheet.clone(), insert, move |binding| {
+            if binding.parts.editor.is_editing() || *binding.shown.borrow() != sheet {
+                return;
+            }
+            let shown = binding.charts.shown.borrow();
+            let new = shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
+            drop(shown);
+            if let Some(view) = new {
+                binding.parts.grid.reveal(view.bottom_right_cell(&binding.parts.grid));
+                binding.parts.grid.reveal(view.top_left_cell());
+                view.grab_focus();
+            }
+        });
     }
 
     /// Focuses the first chart.

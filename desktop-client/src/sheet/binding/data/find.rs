@@ -26,18 +26,16 @@ impl Binding {
     pub(in crate::sheet) fn find(self: &Rc<Self>, event: FindEvent) -> String {
         match event {
             FindEvent::Words(text) => {
-                let mut finding = self.finding.borrow_mut();
-                (finding.query.text, finding.matches) = (text, None);
-                drop(finding);
+                self.finding.borrow_mut().query.text = text;
+                self.clear_matches();
                 self.go_to_match(true, true)
             }
             FindEvent::Next => self.go_to_match(true, false),
             FindEvent::Previous => self.go_to_match(false, false),
             FindEvent::Closed => {
                 // Keep the search options, since their buttons keep their state.
-                let mut finding = self.finding.borrow_mut();
-                (finding.query.text, finding.matches) = (String::new(), None);
-                drop(finding);
+                self.finding.borrow_mut().query.text.clear();
+                self.clear_matches();
                 self.focus();
                 String::new()
             }
@@ -48,10 +46,8 @@ impl Binding {
     pub(in crate::sheet) fn replace(self: &Rc<Self>, event: ReplaceEvent) -> String {
         match event {
             ReplaceEvent::Options(query) => {
-                let mut finding = self.finding.borrow_mut();
-                let text = std::mem::take(&mut finding.query.text);
-                *finding = SearchState { query: SearchQuery { text, ..query }, matches: None };
-                drop(finding);
+                let text = self.finding.take().query.text;
+                self.finding.borrow_mut().query = SearchQuery { text, ..query };
                 self.go_to_match(true, true)
             }
             ReplaceEvent::One(with) => match self.replace_with(with, true) {

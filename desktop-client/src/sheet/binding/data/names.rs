@@ -127,8 +127,7 @@ impl Binding {
             rows.attach(&cells, 1, row, 1, 1);
             rows.attach(&remove, 2, row, 1, 1);
         }
-        let scroll = scrolled_up_to(LIST_HEIGHT_MAX, &rows);
-        popover.set_child(Some(&scroll));
+        popover.set_child(Some(&scrolled_up_to(LIST_HEIGHT_MAX, &rows)));
         popover
     }
 }

@@ -51,13 +51,10 @@ impl Binding {
 
     /// Updates whether the grid shows a drop-down on the active cell.
     pub(crate) fn show_dropdown_indicator(&self) {
-        let choosable = self.editable.get() && self.has_choices();
+        let (at, sheet) = (self.selection().active, self.shown.borrow().clone());
+        let choosable =
+            self.editable.get() && self.replica.borrow().workbook().validation_at(&sheet, at).is_some();
         self.parts.grid.set_field(|model| &mut model.choosable, choosable);
-    }
-
-    fn has_choices(&self) -> bool {
-        let (at, shown) = (self.selection().active, self.shown.borrow());
-        self.replica.borrow().workbook().validation_at(&shown, at).is_some()
     }
 
     /// The active cell's drop-down list.
@@ -74,8 +71,7 @@ impl Binding {
         }
         let (at, sheet, person) =
             (self.selection().active, self.shown.borrow().clone(), self.person.borrow().clone());
-        let key = self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten();
-        let Some(key) = key else { return };
+        let Some(key) = self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten() else { return };
         let note = self.with_sheet(|_, sheet| sheet.note(key).cloned()).flatten().unwrap_or_default();
         let column = gtk::Box::new(gtk::Orientation::Vertical, 6);
         for (author, text) in note.iter().filter(|(author, _)| **author != person) {

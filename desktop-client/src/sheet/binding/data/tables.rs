@@ -31,10 +31,10 @@ pub(crate) const ACTIONS: &[(&str, ActionFn)] = &[
     ("filter", |binding| binding.toggle_filter()),
     ("insertRowsBelow", |binding| binding.insert_after(Axis::Row)),
     ("insertColsRight", |binding| binding.insert_after(Axis::Col)),
-    ("moveUp", |binding| binding.move_by_one(Axis::Row, false)),
-    ("moveDown", |binding| binding.move_by_one(Axis::Row, true)),
-    ("moveLeft", |binding| binding.move_by_one(Axis::Col, false)),
-    ("moveRight", |binding| binding.move_by_one(Axis::Col, true)),
+    ("moveUp", |binding| binding.move_by_one(Axis::Row, true)),
+    ("moveDown", |binding| binding.move_by_one(Axis::Row, false)),
+    ("moveLeft", |binding| binding.move_by_one(Axis::Col, true)),
+    ("moveRight", |binding| binding.move_by_one(Axis::Col, false)),
     ("freezeRows", |binding| binding.freeze(Axis::Row)),
     ("freezeCols", |binding| binding.freeze(Axis::Col)),
     ("unfreeze", |binding| binding.unfreeze()),
@@ -46,19 +46,12 @@ pub(crate) const ACTIONS: &[(&str, ActionFn)] = &[
 impl Binding {
     pub(crate) fn handle_dimension_event(self: &Rc<Self>, event: DimensionEvent) {
         self.end_typing();
+        let fill = |into, copies| TableOperation::Autofill { from: self.range_ref(), into, copies };
         match event {
             DimensionEvent::FillTo { into, copies } => {
-                self.run_table_operation(TableOperation::Autofill {
-                    from: self.range_ref(),
-                    into: Some(into.into()),
-                    copies,
-                });
+                self.run_table_operation(fill(Some(into.into()), copies))
             }
-            DimensionEvent::FillDown => self.run_table_operation(TableOperation::Autofill {
-                from: self.range_ref(),
-                into: None,
-                copies: false,
-            }),
+            DimensionEvent::FillDown => self.run_table_operation(fill(None, false)),
             DimensionEvent::MoveTo(axis, to) => {
                 let (range, to) = (self.range_ref(), Some(to.into()));
                 self.run_table_operation(TableOperation::Move { range, axis, to, back: false });
@@ -107,13 +100,8 @@ impl Binding {
         self.run_table_operation(TableOperation::InsertAfter { range: self.range_ref(), axis });
     }
 
-    fn move_by_one(self: &Rc<Self>, axis: Axis, forward: bool) {
-        self.run_table_operation(TableOperation::Move {
-            range: self.range_ref(),
-            axis,
-            to: None,
-            back: !forward,
-        });
+    fn move_by_one(self: &Rc<Self>, axis: Axis, back: bool) {
+        self.run_table_operation(TableOperation::Move { range: self.range_ref(), axis, to: None, back });
     }
 
     pub(crate) fn freeze(self: &Rc<Self>, axis: Axis) {

@@ -14,10 +14,8 @@ impl Binding {
             let key = sheet.key_at(active.row, active.col)?;
             Some(self.values.borrow().display_text(sheet, key))
         });
-        let words = self
-            .parts
-            .grid
-            .read(|model| description(&model.selection, &shown.flatten().unwrap_or_default(), &model.peers));
+        let shown = shown.flatten().unwrap_or_default();
+        let words = self.parts.grid.read(|model| description(&model.selection, &shown, &model.peers));
         let note = self.parts.grid.read(|model| model.notes.get(&active).cloned());
         self.parts
             .grid

@@ -232,15 +232,12 @@ impl Binding {
         glib::spawn_future_local(async move {
             let sent = sent.await;
             let Some(binding) = binding.upgrade() else { return };
-            let is_current = |current: &(u64, Callback)| current.0 == number;
-            if binding.background.current.borrow().as_ref().is_some_and(is_current) {
-                binding
-                    .background
-                    .current
-                    .replace(Some((number, Box::new(move |binding| then(binding, sent)))));
+            let then: Callback = Box::new(move |binding| then(binding, sent));
+            if binding.background.current.borrow().as_ref().is_some_and(|current| current.0 == number) {
+                binding.background.current.replace(Some((number, then)));
                 binding.finish_job(Some(number));
             } else {
-                binding.when_idle(OrderSnapshot::ANY, move |binding| then(binding, sent));
+                binding.when_idle(OrderSnapshot::ANY, then);
             }
         });
     }

@@ -53,8 +53,7 @@ impl Binding {
     pub(crate) fn show_cut_outline(&self) {
         let copied = self.copied.borrow();
         let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();
-        let cut = range.map(Selection::from);
-        self.parts.grid.set_field(|model| &mut model.cut, cut);
+        self.parts.grid.set_field(|model| &mut model.cut, range.map(Selection::from));
     }
 
     /// Pastes from the system clipboard. Prefers cells copied in this app, then an HTML table, then plain

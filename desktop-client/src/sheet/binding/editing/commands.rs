@@ -55,7 +55,8 @@ impl Binding {
             binding.run_job(
                 move |document| (apply(document, &values, &mut user, command), user),
                 move |binding, (outcome, user)| {
-                    binding.store_user(user);
+                    binding.own_filters.replace(user.own_filters);
+                    binding.copied.replace(user.clipboard);
                     match outcome {
                         Ok(outcome) => {
                             let next = outcome.selection;
@@ -98,12 +99,8 @@ impl Binding {
         }
         let (mut user, values) = (EditorUser { seen, ..self.user() }, self.latest_values());
         let mut replica = self.replica.borrow_mut();
-        apply(
-            replica.document().ok_or(EditError::Broken(EnginePanic))?,
-            &values,
-            &mut user,
-            operation.on_sheet(sheet),
-        )
+        let document = replica.document().ok_or(EditError::Broken(EnginePanic))?;
+        apply(document, &values, &mut user, operation.on_sheet(sheet))
     }
 
     /// Publishes the edit made by a command and updates the display.
@@ -179,11 +176,6 @@ impl Binding {
             clipboard: self.copied.borrow().clone(),
             ..EditorUser::writer(&self.person.borrow())
         }
-    }
-
-    fn store_user(&self, user: EditorUser) {
-        self.own_filters.replace(user.own_filters);
-        self.copied.replace(user.clipboard);
     }
 
     fn publish(self: &Rc<Self>, edit: SheetEdit) {

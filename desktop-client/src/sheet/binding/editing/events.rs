@@ -97,10 +97,8 @@ impl Binding {
     /// Moves the selection to the edge of a block of filled cells.
     fn jump(self: &Rc<Self>, direction: Direction, extend: bool) {
         let selection = self.selection();
-        let moved = self.with_sheet(|_, sheet| sheet.jump(selection, direction, extend));
-        let moved = moved.map(|moved| self.parts.grid.skip_hidden(moved, direction, extend));
-        if let Some(moved) = moved {
-            self.parts.grid.select(moved);
+        if let Some(moved) = self.with_sheet(|_, sheet| sheet.jump(selection, direction, extend)) {
+            self.parts.grid.select(self.parts.grid.skip_hidden(moved, direction, extend));
         }
     }
 
