@@ -132,11 +132,8 @@ pub(crate) async fn wait_until_removed(machine: &LocalMachine, client: &Client) 
     let (own, mut id) = (machine.client(), None);
     while !machine.has_left() {
         if let (None, Some(node)) = (&id, own.seeds.first()) {
-            id = own
-                .query_node(node, &["CLUSTER", "MYID"])
-                .await
-                .ok()
-                .and_then(|id| Some(id.as_str()?.to_owned()));
+            let reply = own.query_node(node, &["CLUSTER", "MYID"]).await;
+            id = reply.ok().and_then(|id| Some(id.as_str()?.to_owned()));
         }
         let asked = Command::new("SISMEMBER").key(REMOVED_KEY).arg(id.clone().unwrap_or_default());
         if client.call(asked.idempotent()).await.is_ok_and(|is_removed| is_removed.as_int() == Some(1)) {

@@ -149,10 +149,8 @@ impl<'n> Plan<'n> {
     async fn record_lost_slots(&self, store: &Store) -> Result<SlotSet, Failure> {
         let name = format!("{LOST_SLOTS}/{}", self.dead.iter().map(|node| &*node.id).min().unwrap_or("none"));
         if let Some(recorded) = store.get(&name).await? {
-            return Ok(serde_json::from_slice::<Vec<u16>>(&recorded)?
-                .into_iter()
-                .filter_map(Slot::new)
-                .collect());
+            let numbers: Vec<u16> = serde_json::from_slice(&recorded)?;
+            return Ok(numbers.into_iter().filter_map(Slot::new).collect());
         }
         let numbers: Vec<u16> = self.lost_slots.iter().map(Slot::number).collect();
         store.put(&name, serde_json::to_vec(&numbers)?.into()).await?;

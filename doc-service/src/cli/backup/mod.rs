@@ -20,6 +20,7 @@ mod restore;
 mod save;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -122,33 +123,24 @@ impl BackupTask {
                 restore::restore(service, file, only.as_ref(), data, &mut faults).await?
             }
         }
-        if faults.0 == 0 {
-            if let BackupTask::Backup(..) = self {
-                let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
-                // The backup is complete even if this step fails, for example because the cluster's disk is
-                // full.
-                if let Err(error) = service.client.call(note).await {
-                    eprintln!("Failed to record this backup in the cluster: {error}");
-                }
-            }
-            Ok(())
-        } else {
-            Err(format!(
-                "finished with errors: see the {} above",
-                if faults.0 == 1 { "line" } else { "lines" }
-            )
-            .into())
+        if faults.0 > 0 {
+            let lines = if faults.0 == 1 { "line" } else { "lines" };
+            return Err(format!("finished with errors: see the {lines} above").into());
         }
+        if let BackupTask::Backup(..) = self {
+            let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
+            // The backup is complete even if this step fails, for example because the cluster's disk is full.
+            if let Err(error) = service.client.call(note).await {
+                eprintln!("Failed to record this backup in the cluster: {error}");
+            }
+        }
+        Ok(())
     }
 }
 
 impl ErrorCount {
     /// Prints and counts an error.
-    fn record<T>(
-        &mut self,
-        what: impl std::fmt::Display,
-        result: Result<T, impl std::fmt::Display>,
-    ) -> Option<T> {
+    fn record<T>(&mut self, what: impl Display, result: Result<T, impl Display>) -> Option<T> {
         self.0 += usize::from(result.is_err());
         result.inspect_err(|why| eprintln!("skipped {what}: {why}")).ok()
     }

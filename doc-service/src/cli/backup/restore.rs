@@ -79,16 +79,10 @@ pub(super) async fn restore(
         let restored = restoring.restore_document(archived).await;
         if let Some(is_same) = faults.record(format_args!("document {}", archived.meta.id), restored) {
             count += 1;
-            folders.extend(
-                is_same.then(|| history::history_dir(archived.meta.id.as_str(), archived.meta.created)),
-            );
+            folders.extend(is_same.then(|| archived.history_dir()));
         }
     }
-    let of_others: BTreeSet<_> = contents
-        .documents
-        .iter()
-        .map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created))
-        .collect();
+    let of_others: BTreeSet<_> = contents.documents.iter().map(ArchivedDocument::history_dir).collect();
     let is_wanted = |folder: &str| folders.contains(folder) || only.is_none() && !of_others.contains(folder);
     faults.record("the history", restoring.restore_objects(is_wanted).await);
     service.auth.audit.record(&restoring.claims, AuditAction::Restored, only, &restoring.time.1).await;
@@ -107,8 +101,7 @@ fn open_chain(file: &Path) -> Result<(Manifest, Vec<OpenArchive>), Failure> {
         let (Manifest { mut documents, .. }, then, mut archive) = open(&file.with_file_name(name))?;
         let is_here = |item: Option<&(u64, usize)>| item.is_some_and(|(_, held_by)| *held_by == at);
         documents.retain(|it| is_here(chain.documents.get(it.meta.id.as_str())));
-        let folders: BTreeSet<_> =
-            documents.iter().map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created)).collect();
+        let folders: BTreeSet<_> = documents.iter().map(ArchivedDocument::history_dir).collect();
         archive.objects.retain(|name| match then.objects.contains_key(name) {
             true => is_here(chain.objects.get(name)),
             // History that was still in the cluster belongs to its document.
@@ -136,6 +129,12 @@ fn open(file: &Path) -> Result<(Manifest, Chain, OpenArchive), Failure> {
     let objects =
         zip.file_names().flatten().filter_map(|it| Some(it.strip_prefix(OBJECTS)?.to_owned())).collect();
     Ok((contents, chain, OpenArchive { zip, objects }))
+}
+
+impl ArchivedDocument {
+    fn history_dir(&self) -> String {
+        history::history_dir(self.meta.id.as_str(), self.meta.created)
+    }
 }
 
 impl Restorer {
@@ -197,11 +196,8 @@ impl Restorer {
         let (mut is_same, revocations) = (true, &service.auth.revocations);
         if let MetaLookup::Document(now) = found {
             if now.kind != meta.kind {
-                return Err(format!(
-                    "its id is already used by another document of type {}",
-                    now.kind.as_str()
-                )
-                .into());
+                let kind = now.kind.as_str();
+                return Err(format!("its id is already used by another document of type {kind}").into());
             }
             (is_same, marker.undone) =
                 (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
@@ -229,10 +225,8 @@ impl Restorer {
             let folder = if stays { &now.folder } else { &meta.folder };
             if (&now.title, &now.folder) != (&meta.title, folder) {
                 let renamed = service.catalog.rename(now.clone(), meta.title.clone()).await?;
-                service
-                    .catalog
-                    .set_access(&renamed, Meta { folder: folder.clone(), ..renamed.clone() })
-                    .await?;
+                let moved = Meta { folder: folder.clone(), ..renamed.clone() };
+                service.catalog.set_access(&renamed, moved).await?;
             }
         } else {
             let in_trash = match &service.history {
@@ -274,12 +268,8 @@ impl Restorer {
             let json = read(zip, name)?;
             Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
-        versions::create_version(
-            service,
-            id,
-            &Marker { version: Some(VersionReason::Named), label: Some(self.time.1.clone()), ..marker },
-        )
-        .await?;
+        (marker.version, marker.label) = (Some(VersionReason::Named), Some(self.time.1.clone()));
+        versions::create_version(service, id, &marker).await?;
         Ok(is_same)
     }
 

@@ -120,7 +120,8 @@ pub(super) async fn save(
     let documents = std::mem::take(&mut archive.documents);
     let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
     archive.add(CONTENTS, &serde_json::to_vec(&contents)?)?;
-    let unchanged = archive.chain.documents.len() - contents.documents.len();
+    let saved = contents.documents.len();
+    let unchanged = archive.chain.documents.len() - saved;
     archive.finish()?;
     if faults.0 > 0 && fs::metadata(file).is_ok() {
         println!("Kept the existing {}. The incomplete backup is {}.", file.display(), unfinished.display());
@@ -128,12 +129,7 @@ pub(super) async fn save(
     }
     fs::rename(&unfinished, file)?;
     fs::sync_dir(file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?;
-    println!(
-        "{} contains {} documents and {} members.",
-        file.display(),
-        contents.documents.len(),
-        team.accounts.len()
-    );
+    println!("{} contains {saved} documents and {} members.", file.display(), team.accounts.len());
     if since.is_some() {
         println!("{unchanged} unchanged documents are in the earlier backups.");
     }
@@ -178,13 +174,8 @@ async fn save_objects(
                 && let Ok(TrashedDocument { id, created, version, .. }) = serde_json::from_slice(&bytes)
                 && let Ok(end) = version.parse()
             {
-                archive.histories.push(ExpectedHistory {
-                    id,
-                    created,
-                    end,
-                    archived: None,
-                    trash_entry: Some(name),
-                });
+                let trash_entry = Some(name);
+                archive.histories.push(ExpectedHistory { id, created, end, archived: None, trash_entry });
             }
         }
     }
