@@ -110,16 +110,8 @@ impl Store {
             }
         };
         let (copies, inventory, marker, is_verified, is_away, is_unconfirmed) = Default::default();
-        Ok(Store {
-            address: address.clone(),
-            objects,
-            copies,
-            inventory,
-            marker,
-            is_verified,
-            is_away,
-            is_unconfirmed,
-        })
+        let address = address.clone();
+        Ok(Store { address, objects, copies, inventory, marker, is_verified, is_away, is_unconfirmed })
     }
 
     /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A

@@ -85,11 +85,8 @@ impl HistoryStore {
         end: LogId,
     ) -> Result<Timeline<'_>, CatalogError> {
         let stored = self.store.list(&folder).await?;
-        let parts = stored
-            .iter()
-            .filter_map(|name| HistoryPart::from_name(name))
-            .chain(recent.keys().copied())
-            .collect();
+        let stored = stored.iter().filter_map(|name| HistoryPart::from_name(name));
+        let parts = stored.chain(recent.keys().copied()).collect();
         Ok(Timeline { history: self, folder, recent, parts, end })
     }
 }
@@ -103,11 +100,7 @@ impl Timeline<'_> {
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn content(&self, at: LogId) -> Result<Option<CatchUp>, CatalogError> {
         let Some(start) = self.replay_start_for(at) else {
-            return if self.edits().any(|(from, to)| from < at && at <= to) {
-                Err(missing_history_error())
-            } else {
-                Ok(None)
-            };
+            return if self.has_edits_at(at) { Err(missing_history_error()) } else { Ok(None) };
         };
         let content = self.replay(start, at).await?;
         let is_entry = content.entries.last().is_some_and(|last| last.id == at);
@@ -121,12 +114,8 @@ impl Timeline<'_> {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn read_range(&self, since: LogId, until: LogId) -> Result<CatchUp, CatalogError> {
-        let first = self
-            .segment_starts()
-            .into_iter()
-            .chain(self.edits().map(|(from, _)| from))
-            .min()
-            .unwrap_or(LogId::START);
+        let first =
+            self.edits().map(|(from, _)| from).chain(self.segment_starts()).min().unwrap_or(LogId::START);
         let start =
             self.replay_start_for(since.min(until)).or_else(|| self.states().filter(|at| *at <= since).max());
         self.replay(start.filter(|start| *start >= first).unwrap_or(first), until).await
@@ -166,8 +155,7 @@ impl Timeline<'_> {
                 return Err(CatalogError::TooBig(bytes));
             }
         }
-        let has_state = self.parts.contains(&HistoryPart::State(start));
-        let state = if has_state {
+        let state = if self.parts.contains(&HistoryPart::State(start)) {
             Some(StoredState { covers: start, update: self.read(HistoryPart::State(start)).await? })
         } else {
             None
@@ -185,7 +173,11 @@ impl Timeline<'_> {
     /// Returns the positions of states that have no preceding edits. These occur at the start of the history
     /// and after each gap.
     pub(super) fn segment_starts(&self) -> Vec<LogId> {
-        self.states().filter(|at| !self.edits().any(|(from, to)| from < *at && *at <= to)).collect()
+        self.states().filter(|at| !self.has_edits_at(*at)).collect()
+    }
+
+    fn has_edits_at(&self, at: LogId) -> bool {
+        self.edits().any(|(from, to)| from < at && at <= to)
     }
 
     pub(super) async fn entries(&self, from: LogId, to: LogId) -> Result<Vec<LogEntry>, CatalogError> {

@@ -173,11 +173,8 @@ impl HistoryStore {
         for name in names.iter().filter(|name| expired(name, clock.min(now_ms)).is_some()) {
             let Some(trashed) = self.read_trash_entry(name).await? else { continue };
             // After a deletion that failed halfway, the same document may have been deleted again.
-            let all = self
-                .list_trash(Some(&restored_meta(&trashed, now_ms)?.id), |other| {
-                    other.created == trashed.created
-                })
-                .await?;
+            let id = restored_meta(&trashed, now_ms)?.id;
+            let all = self.list_trash(Some(&id), |other| other.created == trashed.created).await?;
             if all.iter().any(|other| other.deleted > trashed.deleted) {
                 self.store.delete(&object_name(&trashed)).await?;
             } else {
