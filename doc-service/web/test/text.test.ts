@@ -65,7 +65,7 @@ test('typing the closing delimiter turns the paragraphs above into a comment', (
   for (const opener of ['%%', 'a %%', '- %%', 'a %%b', '%%¶```¶%% a¶```']) {
     const before = read(`${opener}¶${'¶words¶'.repeat(100)}%‸`)
     const tree = (state: typeof before): string => String(ensureSyntaxTree(state, state.doc.length, 10_000))
-    assert.doesNotMatch(tree(before), /Comment/)
-    assert.match(tree(before.update(before.replaceSelection('%')).state), /Comment/)
+    assert.doesNotMatch(tree(before), /Comment\)+$/)
+    assert.match(tree(before.update(before.replaceSelection('%')).state), /Comment\)+$/)
   }
 })

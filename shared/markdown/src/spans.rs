@@ -174,7 +174,8 @@ fn scan_lines(text: &str, position: usize) -> (usize, usize) {
         let mut is_code = false;
         for (before, after) in marks.into_iter().flatten().map(|(offset, _)| text.split_at(at + offset)) {
             let is_markup = before.len() >= hidden_until && !before.ends_with('\\');
-            is_code ^= is_markup && after.starts_with('`') && !before.ends_with('`');
+            let is_paired = || is_code || line[before.len() - at..].trim_start_matches('`').contains('`');
+            is_code ^= is_markup && after.starts_with('`') && !before.ends_with('`') && is_paired();
             if let Some(len) = (is_markup && !is_code).then_some(after).and_then(dialect::comment_len)
                 && (dialect::can_span_blocks(before, after, len) || !after[..len].contains("\n\n"))
             {

@@ -197,7 +197,7 @@ fn partial_parse_matches_full_parse() {
 
 #[test]
 fn comment_can_close_far_below_the_wanted_range() {
-    let text = format!("a %%\n{}%%", "# b\n\n".repeat(4_000));
+    let text = format!("a ` %%\n{}%%", "# b\n\n".repeat(4_000));
     assert_eq!(spans(&text, 0..0, None), spans(&text, 0..text.len(), None));
 }
 

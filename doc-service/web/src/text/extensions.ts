@@ -28,6 +28,7 @@ const LEADING_TAG = /^<\/?(\w+)(?:[\s/][^<>`]*)?>/
 const FENCE = /^:::[: ]*(?:[\p{L}\p{N}_|-]+ *|\r?$)/u
 /** How much text is read at a time when looking ahead. */
 const SEARCH_CHARS = 1_000
+const SKIPPED_FENCES_MAX = 16
 const TAG_CHARS_MAX = 1_000
 const FRONT_MATTER_BYTES_MAX = 8 * 1024
 
@@ -79,7 +80,7 @@ export function frontMatterLength(input: Input): number {
 function blockAt(context: BlockContext, { text, pos, next }: Line): [string, number | string] | undefined {
   if (next !== 37 && next !== 58 && next !== 60) return undefined
   const rest = text.slice(pos)
-  const length = /^\s*%%(?!.*%%)/.test(text) && longCommentLength(context, pos)
+  const length = /^\s*%%(?!.*%%)/.test(text) && longCommentLength(context, pos, true)
   if (length) return ['Comment', length]
   if (/^<(!--|style[ >])/.test(rest)) return ['Comment', rest[1] === '!' ? '-->' : '</style>']
   const tag = (FENCE.exec(rest) ?? LEADING_TAG.exec(rest))?.[0] ?? ''
@@ -93,23 +94,26 @@ const inputOf = (context: BlockContext): Input => (context as BlockContext & { i
 
 /** Returns the length of the `%%` comment that `text` starts with, or 0. Code blocks in it can contain `%%`. */
 function commentLength(text: string, isTruncated: boolean): number {
-  for (let from = 2; ; ) {
+  for (let from = 2, skipped = 0; skipped < SKIPPED_FENCES_MAX; skipped++) {
     const at = text.indexOf('%%', from)
-    if (at < 0) return 0
+    if (at < 0 && (isTruncated || skipped === 0)) return 0
+    if (at < 0) break
     const fences = text.slice(from, at).match(/\n[ \t>]*(```|~~~)/g) ?? []
     const open = ['```', '~~~'].find(fence => fences.filter(it => it.endsWith(fence)).length % 2 === 1)
     from = open ? text.indexOf(open, at) : -1
     if (from < 0) return isTruncated && (open || !text.includes('\n', at)) ? 0 : at + 2
   }
+  return text.indexOf('%%', 2) + 2
 }
 
 /** Returns the length of the comment that opens at this column, or 0 if it cannot span paragraphs (`can_span_blocks`). */
-function longCommentLength(context: BlockContext, column: number): number {
+function longCommentLength(context: BlockContext, column: number, startsLine = false): number {
   const [input, start] = [inputOf(context), context.lineStart + column]
   for (let size = SEARCH_CHARS; ; size *= 8) {
     const text = input.read(start, Math.min(start + size, input.length))
     const length = commentLength(text, text.length === size)
-    if (length > 0) return /^%%\s*\n/.test(text) || !/^\s%%(\p{L}|.*%%)/u.test(text.slice(length - 3)) ? length : 0
+    const standsAlone = /^%%\s*\n/.test(text) || (startsLine && text[2] === ' ')
+    if (length > 0) return standsAlone || !/^\s%%(\p{L}|.*%%)/u.test(text.slice(length - 3)) ? length : 0
     if (text.length < size) return 0
   }
 }
@@ -121,23 +125,29 @@ function advanceTo(context: BlockContext, line: Line, column: number): number {
   return position - context.lineStart
 }
 
+/** Extends the line over the following ones. `text` stands in for as many characters, from the start of the line. */
+function joinLines(context: BlockContext, line: Line, text: string): void {
+  const [start, first] = [context.lineStart, { ...line, markers: [...line.markers] }]
+  const end = advanceTo(context, line, text.length)
+  Object.assign(line, first, { text: text + line.text.slice(end) })
+  context.lineStart = start
+}
+
+/** Returns the position of a `%%` that is left open outside code, math and HTML comments, or -1. */
+const findOpener = (text: string): number =>
+  text.replace(/\\.|(`+).*?\1|%%.*?%%|<!--.*?-->|\$\$.*?\$\$|^\$\$.*/gms, it => 'x'.repeat(it.length)).search(/(?<!\d)%%/)
+
 /**
  * If the line leaves a comment open, extends it through the line that closes the comment, so that its block
  * continues. The block's text so far is `above`, followed by the line from column `from`.
  */
 function joinComment(context: BlockContext, line: Line, from: number, above = ''): false {
-  while (line.text.includes('%%', from)) {
-    const plain = `${above}\n${line.text.slice(from)}`.replace(/\\.|(`+).*?\1|%%.*?%%|<!--.*?-->|\$\$.*?(\$\$|$)/gs, it =>
-      'x'.repeat(it.length),
-    )
-    const opener = from + plain.search(/(?<!\d)%%/) - above.length - 1
+  while (line.text.includes('%%', from) && findOpener(line.text.slice(from)) >= 0) {
+    const opener = from + findOpener(`${above}\n${line.text.slice(from)}`) - above.length - 1
     const length = opener < from ? 0 : longCommentLength(context, opener)
     if (length === 0) break
-    const [start, first] = [context.lineStart, { ...line, markers: [...line.markers] }]
     ;[from, above] = [opener + length, '']
-    const end = advanceTo(context, line, from)
-    Object.assign(line, first, { text: first.text.slice(0, opener + 2).padEnd(from - 2, 'x') + line.text.slice(end - 2) })
-    context.lineStart = start
+    joinLines(context, line, `${line.text.slice(0, opener + 2).padEnd(from - 2, 'x')}%%`)
   }
   return false
 }
@@ -151,17 +161,21 @@ export function closesOldComment(input: Input, fragments: readonly TreeFragment[
     for (let at = text.lastIndexOf('\n'); at > 0; ) {
       at = text.lastIndexOf('%%', at - 1)
       const old = fragments.find(it => it.from <= at && at < it.to)
-      const name = old?.tree.resolve(at + old.offset, 1).name ?? ''
-      if (!name.includes('Code')) return name !== '' && name !== 'Comment'
+      if (old === undefined) break
+      const { name, from } = old.tree.resolve(at + old.offset, 1)
+      // For lack of another closer, a comment may have ended inside its code block.
+      if (name === 'Comment') return /```|~~~/.test(text.slice(from - old.offset, at))
+      if (!name.includes('Code')) return true
     }
     return false
   })
 }
 
-function startsWithTag(context: BlockContext, { text, pos }: Line): boolean {
+/** Returns the supported tag that starts a line. It can continue on the following lines. */
+function leadingTag(context: BlockContext, { text, pos }: Line): string | undefined {
   const [input, start] = [inputOf(context), context.lineStart]
   const ahead = input.read(start + pos, Math.min(start + text.length + TAG_CHARS_MAX, input.length))
-  return elementOf(ahead) !== undefined && LEADING_TAG.test(ahead)
+  return elementOf(ahead) && LEADING_TAG.exec(ahead)?.[0]
 }
 
 export const extensions: MarkdownConfig = {
@@ -196,7 +210,9 @@ export const extensions: MarkdownConfig = {
         const [name, end] = blockAt(context, line) ?? []
         if (name === undefined || end === undefined) {
           // Hide a supported tag from the HTML block parser, which would turn off Markdown until the next blank line.
-          if (line.next === 60 && startsWithTag(context, line)) line.next = 0
+          const tag = line.next === 60 && leadingTag(context, line)
+          if (tag) line.next = 0
+          if (tag && !/\n(\n|-[ -])/.test(tag)) joinLines(context, line, line.text.slice(0, line.pos) + tag.replaceAll('\n', ' '))
           return false
         }
         const from = context.lineStart + line.pos

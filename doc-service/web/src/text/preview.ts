@@ -489,7 +489,9 @@ class Renderer {
     const [open, close] = marks
     const isLabelled = node.name === 'Link' && open !== undefined && close !== undefined
     const name = (label && this.text(label).slice(1, -1)) || (isLabelled ? this.source.slice(open.to, close.from) : '')
-    const address = url === null ? this.links.get(name.toLowerCase()) : this.text(url).replace(/^<|>$/g, '')
+    // `[text]()` has an empty address.
+    const defined = marks.length > 2 ? '' : this.links.get(name.toLowerCase())
+    const address = url === null ? defined : this.text(url).replace(/^<|>$/g, '')
     const shown = isLabelled ? ([open.to, close.from] as const) : ([url?.from ?? node.from, url?.to ?? node.to] as const)
     if (address === undefined || this.isInLink) return this.inside(h('span'), node)
     const target = isLabelled ? address : autolinkTarget(address)

@@ -30,4 +30,4 @@ const unquote = (text: string): string => text.trim().replace(/^(["'])(.*)\1$/, 
 
 /** Turns a value such as `[[Plan]]` into a link. */
 const linked = (value: string): Node | string =>
-  /^\[\[[^[\]]+\]\]$/.test(value) ? h('a', { href: hrefOf(wikiParts(value).url) }, wikiParts(value).text) : value
+  /^!?\[\[[^[\]]+\]\]$/.test(value) ? h('a', { href: hrefOf(wikiParts(value).url) }, wikiParts(value).text) : value

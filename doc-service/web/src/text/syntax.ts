@@ -36,6 +36,7 @@ const URL_CHARS_MAX = 2_048
  */
 const INSIDE_WORD = /(?![\u2e80-\u{10ffff}])[\p{L}\p{N}\\][._+'-]?$/u
 const BARE_URL = /^(?:https?:\/\/|www\.)[\p{L}\p{N}][^\s<>|`[\]"\\]*/u
+const BRACKETS_IN_LINK = /^\[[^[\]*`<$%\\]*\](?!\()(?=[^[\]]*\]\()/
 const EMAIL = /^[\w.+-]{1,64}@[a-z\d-]*\.[a-z\d.-]*[a-z\d]/i
 
 /** Returns the length of the URL or email address at the start of `text`, as in `shared/markdown/src/dialect.rs`. */
@@ -117,6 +118,15 @@ const extras: MarkdownConfig = {
         const found = next === 91 && LABEL.exec(context.slice(at, at + LABEL_CHARS_MAX))
         if (!found || context.char(at + found[0].length) === 40) return -1
         return context.addElement(context.elt('FootnoteReference', at, at + found[0].length))
+      },
+    },
+    {
+      // Lezer takes all bracketed text for a link, which would cancel the link around it: `[a [b] c](url)`.
+      name: 'BracketsInLink',
+      before: 'Link',
+      parse(context, next, at) {
+        const found = next === 91 && context.hasOpenLink && BRACKETS_IN_LINK.exec(context.slice(at, at + URL_CHARS_MAX))
+        return found ? at + found[0].length : -1
       },
     },
     {

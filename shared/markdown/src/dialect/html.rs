@@ -18,7 +18,7 @@ pub(super) fn parse_tag(text: &str) -> Option<(&'static str, &str)> {
         "summary" | "h1" | "h2" | "h3" | "h4" | "h5" | "h6" => "summary",
         name => ["a", "br", "details", "img", "mark", "sub", "sup"].into_iter().find(|it| *it == name)?,
     };
-    let is_in_one_paragraph = !inside.contains("\n\n") && !inside.contains("\n-");
+    let is_in_one_paragraph = !["\n\n", "\n- ", "\n--"].iter().any(|it| inside.contains(it));
     (end.starts_with('>') && is_in_one_paragraph).then(|| (name, &text[..=text.len() - end.len()]))
 }
 

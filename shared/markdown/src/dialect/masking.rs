@@ -14,6 +14,9 @@ use crate::lines::{self, Prefix, leading_run_len};
 /// Maximum size of front matter.
 const FRONT_MATTER_BYTES_MAX: usize = 8 * 1024;
 
+/// Maximum number of code blocks with `%%` in one comment. Without a limit, parsing could be quadratic.
+const SKIPPED_FENCES_MAX: usize = 16;
+
 /// The delimiters of comments. A style sheet is hidden in the same way.
 pub(super) const COMMENTS: [(&str, &str); 4] =
     [("%%", "%%"), ("<!--", "-->"), ("<style>", "</style>"), ("<style ", "</style>")];
@@ -112,8 +115,8 @@ pub(crate) fn comment_len(text: &str) -> Option<usize> {
     }
     // A code block inside the comment can contain `%%`, as Mermaid diagrams do.
     let mut from = 2;
-    loop {
-        let at = from + text[from..].find(close)?;
+    for _ in 0..SKIPPED_FENCES_MAX {
+        let Some(at) = text[from..].find(close).map(|at| from + at) else { break };
         let lines = text[from..at].split('\n').skip(1).map(|it| it.trim_start_matches([' ', '\t', '>']));
         let is_open = |fence: &&str| lines.clone().filter(|it| it.starts_with(fence)).count() % 2 == 1;
         match ["```", "~~~"].into_iter().find(is_open).and_then(|fence| text[at..].find(fence)) {
@@ -121,17 +124,19 @@ pub(crate) fn comment_len(text: &str) -> Option<usize> {
             None => return Some(at + 2),
         }
     }
+    text[2..].find(close).map(|at| at + 4)
 }
 
-/// Returns true if the `%%` comment in the first `len` bytes of `text` can span paragraphs. `5%%` opens no such
-/// comment, and a `%%` that looks like an opener, as in `%%time`, only closes one whose opener ends its line.
+/// Returns true if the `%%` comment in the first `len` bytes of `text` can span paragraphs. `5%%` opens no
+/// such comment. A `%%` that looks like an opener, as in `%%time`, only closes one that stands alone.
 pub(crate) fn can_span_blocks(before: &str, text: &str, len: usize) -> bool {
     let (inside, after) = (&text[2..len - 2], &text[len..]);
     let Some((first, _)) = inside.split_once('\n') else { return false };
     let looks_like_opener = inside.ends_with(char::is_whitespace)
         && (after.starts_with(char::is_alphabetic)
             || after.lines().next().is_some_and(|it| it.contains("%%")));
-    !before.ends_with(|it: char| it.is_ascii_digit()) && (first.trim().is_empty() || !looks_like_opener)
+    let stands_alone = first.trim().is_empty() || starts_line(before) && first.starts_with(' ');
+    !before.ends_with(|it: char| it.is_ascii_digit()) && (stands_alone || !looks_like_opener)
 }
 
 fn starts_line(before: &str) -> bool {

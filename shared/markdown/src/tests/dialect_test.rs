@@ -11,7 +11,8 @@ use crate::parse;
 const BLOCKS: &str = "@;@\n@;@  \n@;@\\\n@;# @;## @ ##;@\n===;---;- @;* @\n* @;- @\n  - @;- @\n  @;- [ ] @;- [x] @;\
     1. @\n1. @;3. @;0) @;1. @\n   1. @;> @;> @\n> @;> - @;```\n@\n```;| @ | @ |\n| --- | --- |\n| @ | @ |;\
     |  | @ |\n|:-:|--:| \n|  | @ |\n| @ |;@ | @\n-|-\n@ | @ | @;> | @ |\n> |---|\n> | @ |;- @\n  | @ |\n  |---|;\
-    \n> [!faq] @\n> @;\n> [!BUG]\n> - @;:::success\n@\n:::;:::info @\n- @\n:::;%%\nword\n\n# word\n%% word;<!-- a\n\nb --> @";
+    \n> [!faq] @\n> @;\n> [!BUG]\n> - @;:::success\n@\n:::;:::info @\n- @\n:::;%%\nword\n\n# word\n%% word;<!-- a\n\nb --> @;\
+    \n<div\n  style='\n-a: b'\n>\nword\n";
 
 const INLINES: &str = "word é日本 *one* _one_ **two** ***three*** ~~old~~ ~one~ ~5 x^2^ :smile: `code` \\* a_b_c \
     &amp; a<br>b [*note*] [text](https://a.org) [https://a.org](https://b.org) <https://a.org> https://a.org \
