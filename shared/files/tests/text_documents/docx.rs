@@ -265,6 +265,20 @@ fn image_is_flipped_and_then_rotated() {
 }
 
 #[test]
+fn outline_level_of_the_default_style_makes_no_headings() {
+    let style = "<style styleId='N' default='1'><pPr><outlineLvl val='0'/></pPr></style>";
+    assert_imports(&(p("<pStyle val='N'/>", "a") + &p("<outlineLvl val='1'/>", "b")), style, "a\n\n## b");
+}
+
+#[test]
+fn only_a_generated_table_of_contents_is_replaced() {
+    let (style, entry) = ("<style styleId='T'><name val='toc 1'/></style>", "«Risks»<r><tab/></r>«4»");
+    for (content, markdown) in [(entry, "Risks 4"), (&field("", "TOC", entry), "[TOC]")] {
+        assert_imports(&format!("<p><pPr><pStyle val='T'/></pPr>{content}</p>"), style, markdown);
+    }
+}
+
+#[test]
 fn check_marks_and_crosses_survive_as_bullets() {
     let lists = list(1, &[("bullet", "✓", "")]) + &list(2, &[("bullet", "✗", "")]);
     assert_imports(&items(&[(1, 0, "Pets"), (2, 0, "Smoking")]), &lists, "- ✓ Pets\n- ✗ Smoking");

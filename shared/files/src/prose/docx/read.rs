@@ -168,6 +168,11 @@ impl Reader<'_> {
     fn paragraph(&mut self, paragraph: &Element, out: &mut Blocks) {
         let (styles, own) = (self.styles, |name| paragraph.child("pPr")?.child(name));
         let mut role = styles.role(paragraph);
+        // A table of contents that was typed or pasted may list things that are not headings.
+        let has_field = |name| (self.fields.concat() + &paragraph.joined_text("instrText")).contains(name);
+        if role == ParagraphRole::Contents && !has_field("TOC") && !has_field("PAGEREF") {
+            role = ParagraphRole::Body;
+        }
         out.joined += &self.inline(paragraph, paragraph, role);
         let ends_page = own("sectPr").is_some() && self.sections.pop() == Some(true);
         let (marks, is_omitted) = self.tracking(own("rPr"));

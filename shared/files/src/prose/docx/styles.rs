@@ -88,7 +88,9 @@ impl Styles {
                 _ => return None,
             })
         };
-        let outline = || match self.property(paragraph, "outlineLvl")?.attribute("val")?.parse() {
+        // Some files give the default style an outline level, which would make every paragraph a heading.
+        let own = || self.chain(paragraph).filter(|it| !it.has("default", "1"));
+        let outline = || match own().find_map(|it| it.child("pPr")?.setting("outlineLvl"))?.parse() {
             Ok(level @ 0..6usize) => Some(ParagraphRole::Heading(level + 1)),
             _ => None,
         };
