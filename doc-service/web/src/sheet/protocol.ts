@@ -38,7 +38,7 @@ export type ChartDescriptor = { id: string, kind: ChartKind, title: string, capt
 
 export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text";
 
-export type ChartOptions = { category_axis: ChartAxis, value_axis: ChartAxis, secondary_axis: ChartAxis, data_labels: boolean | null, colors: { [key in string]: string }, };
+export type ChartOptions = { category_axis: ChartAxis, value_axis: ChartAxis, secondary_axis: ChartAxis, data_labels: boolean | null, blanks_as_zero?: boolean | null, colors: { [key in string]: string }, };
 
 export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
 

@@ -16,7 +16,8 @@ fn first_of_equal_rows_is_kept_and_one_undo_restores_the_others() {
         ("a\t1\na\t1\t\tbeside\nb\t2", &[], 1, "A3:D4", "b|2||beside||||"),
         ("a\t1\t=B2\na\t1\t=C2+B3\nb\t2\t=C3+B4", &["A"], 1, "A3:C4", "b|2|=C2+B3|||"),
         ("a\t1\t=B2/$B$4\na\t1\t\t\tx\nb\t2\t=B4/$B$4", &["A"], 1, "C2:C3", "=B2/$B$3|=B3/$B$3"),
-        ("a\t1\t\t=B4\na\t1\t\t=B3\nb\t2\t\t=$B$3", &[], 1, "D2:D4", "=B3|=B3|=#REF!"),
+        ("a\t1\t\t=B4\na\t1\t\t=B3\nb\t2\t\t=$B$3", &[], 1, "D2:D4", "=B3|=#REF!|=#REF!"),
+        ("a\t1\t\t=B2\na\t1\t\t=B3\nb\t2\t\t=B4", &[], 1, "D2:D4", "=B2|=B3|=B4"),
     ] {
         let mut fixture = Fixture::with_rows(&format!("What\tPrice\n{rows}"));
         let before = fixture.inputs("A1:D6");

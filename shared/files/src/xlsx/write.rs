@@ -111,13 +111,14 @@ pub(crate) fn write(
         let formula = tables.to_file_syntax(formula, None);
         let is_refused = !formula::is_exportable(&formula) || file.define_name(name, &formula).is_err();
         losses.add_if(LossKind::Names, is_refused);
-        // Here, `INDIRECT("Jan!Total")` finds `Total_Jan`. Other apps need a name that is scoped to the sheet.
+        // Here, `INDIRECT("Jan!Total")` finds `Total_Jan`. Other apps need a sheet-scoped name.
         for sheet in book.sheets.iter().filter(|_| has_indirect && !is_refused).map(|it| &it.name) {
-            let local = name.strip_suffix(&format!("_{}", sheet.replace(|c: char| !c.is_alphanumeric(), "")));
-            let local =
-                local.filter(|it| !book.names.iter().any(|(other, _)| other.eq_ignore_ascii_case(it)));
+            let suffix = format!("_{}", sheet.replace(|c: char| !c.is_alphanumeric(), ""));
+            let is_taken = |it: &str| {
+                workbook.stored_names().any(|(other, _)| other.to_lowercase() == it.to_lowercase())
+            };
             if let Some(local) =
-                local.filter(|it| Position::from_a1(it).is_none() && !sheet.contains(['\'', '!']))
+                name.strip_suffix(&suffix).filter(|it| !is_taken(it) && workbook.table(it).is_none())
             {
                 _ = file.define_name(format!("{}!{local}", quote_sheet_name(sheet)), &formula);
             }

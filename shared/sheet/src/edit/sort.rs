@@ -130,8 +130,15 @@ impl SheetDocument {
                 reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
                 let read = CellRange::from(&current_address(here, reference)?);
                 // Filled-down formulas in and beside the list already read the right rows.
+                let has_copy = |(row, col)| {
+                    [row, row + 1]
+                        .iter()
+                        .any(|&row| self.workbook.is_filled_down(here, Position { row, col }))
+                };
                 let is_filled = reference.absolute_rows() == [false; 2]
-                    && own.is_some_and(|at| list.contains(at) || at.0 == read.first_row);
+                    && own.is_some_and(|at| {
+                        list.contains(at) || at.0.abs_diff(read.first_row) <= 1 && has_copy(at)
+                    });
                 let is_record = read.rows() == 1 && list.bounding_union(&read) == list;
                 (is_record && !is_filled && !reference.is_relative()).then_some(())?;
                 let Err(above) = removed.binary_search(&read.first_row) else {
