@@ -1,5 +1,7 @@
 //! Charts with two axes: line, area, column, bar and scatter.
 
+use std::f64::consts::{FRAC_1_SQRT_2, SQRT_2};
+
 use rustidocs_sheet::chart::{ChartAxis, ChartOptions, NO_FILL};
 use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::{ChartKind, Stacking};
@@ -26,7 +28,9 @@ pub(super) fn draw(plot: &Plot, canvas: &mut Canvas, frame: ChartRect) -> DrawRe
     let [bottom, left] = if is_bar { [value_axis, category_axis] } else { [category_axis, value_axis] };
     let frame = draw_titles(canvas, frame, [Some(bottom), Some(left), has_second.then_some(secondary_axis)]);
     let frame = frame.below(if plot.has_labels() && !is_bar { LETTERS } else { 0.0 });
-    let (height, spans) = ((frame.height - LINE).max(1.0), series::spans(plot));
+    let slanted = slanted_label_width(plot, frame);
+    let (height, spans) =
+        ((frame.height - LINE - slanted.unwrap_or(0.0) * FRAC_1_SQRT_2).max(1.0), series::spans(plot));
     let is_floating = canvas.swatches.first().is_some_and(|first| first.color == NO_FILL);
     let values = |steps: f64, second: bool| {
         let own = spans.iter().zip(&plot.series).filter(|(_, it)| !has_second || it.is_secondary == second);
@@ -64,7 +68,8 @@ pub(super) fn draw(plot: &Plot, canvas: &mut Canvas, frame: ChartRect) -> DrawRe
         let axis = (bottom, plot.across_format.as_deref());
         fit_horizontal_scale(width, |steps| Scale::numeric(all.clone(), 0.2, steps, axis, &plot.locale))?
     } else {
-        Scale::categorical(&plot.points, width, true, bottom)
+        let axis = ChartAxis { reversed: bottom.reversed.or(Some(false)), ..ChartAxis::default() };
+        Scale::categorical(&plot.points, width, slanted.is_none(), &axis)
     };
     // The first and last numbers overhang the axis.
     let overhang = if is_bar || is_scatter { (across.max_label_width() - LETTERS) / 2.0 } else { 0.0 };
@@ -77,7 +82,13 @@ pub(super) fn draw(plot: &Plot, canvas: &mut Canvas, frame: ChartRect) -> DrawRe
         let x = area.x + across.share(*value) * width;
         let top = if is_bar || is_scatter { area.y } else { floor };
         canvas.line(&[(x, top), (x, floor + GAP / 2.0)], gridline(*value), 1);
-        canvas.text(text, theme.quiet, CENTER, (x, floor + GAP + LETTERS / 2.0));
+        let y = floor + GAP + LETTERS / 2.0;
+        if let Some(room) = slanted {
+            let text = text_layout::ellipsize(text, LETTERS, room.min((x - GAP) * SQRT_2));
+            canvas.text(&text, theme.quiet, &format!(r#"{RIGHT} transform="rotate(-45 {x} {y})""#), (x, y));
+        } else {
+            canvas.text(text, theme.quiet, CENTER, (x, y));
+        }
     }
     for (value, text) in &up.marks {
         let y = floor - up.share(*value) * height;
@@ -95,6 +106,15 @@ pub(super) fn draw(plot: &Plot, canvas: &mut Canvas, frame: ChartRect) -> DrawRe
     let scales =
         if is_bar { [&up, &across, &across] } else { [&across, &up, second.as_ref().unwrap_or(&up)] };
     series::draw(plot, &spans, canvas, area, scales)
+}
+
+/// Returns the room for each name, in pixels, if the columns can only all be named by slanting the labels.
+fn slanted_label_width(plot: &Plot, frame: ChartRect) -> Option<f64> {
+    // The value axis is not laid out yet, so its width is an estimate.
+    let slot = (frame.width - 3.0 * LINE - AFTER) / plot.points.len() as f64;
+    let widest = plot.points.iter().map(|name| text_layout::width(name, LETTERS)).fold(0.0, f64::max);
+    let is_needed = plot.kind == ChartKind::Column && (LETTERS * 1.2..widest + LETTERS).contains(&slot);
+    is_needed.then(|| (widest + 1.0).min(frame.height / 2.0))
 }
 
 /// Draws the titles of the bottom, left and right axes. Returns the rest of the frame.

@@ -44,6 +44,17 @@ fn of_kind(kind: ChartKind) -> ChartChange {
 }
 
 #[test]
+fn crowded_columns_are_all_named() {
+    for count in [3, 17] {
+        let rows = Vec::from_iter((0..count).map(|row| format!("Driver {row}|500")));
+        let mut document = document_with_chart(&Vec::from_iter(rows.iter().map(String::as_str)));
+        change(&mut document, of_kind(ChartKind::Column));
+        let svg = plot(&document).unwrap().svg(false).unwrap();
+        assert_eq!((svg.matches(">Driver").count(), svg.contains("rotate")), (count, count > 3), "{svg}");
+    }
+}
+
+#[test]
 fn only_visible_numeric_cells_are_plotted() {
     let mut document = document_with_chart(&[
         "Item|Price|Note|Cost",
