@@ -113,6 +113,9 @@ pub(super) fn input_and_value(document: &SheetDocument, name: &str) -> (String, 
 #[test]
 fn formulas_match_excel_cached_values() {
     for cells in [
+        // Times as criteria
+        "B1 0.25 | B2 0.5 | B3 0.75 | D1 =COUNTIF(B1:B3,\"<=12:00\") → 2 | D2 =SUMIF(B1:B3,\">1:00 PM\",A1:A3) → 30",
+        "B1 0.25 | B2 0.5 | B3 6:00 | D1 =COUNTIF(B1:B3,\"6:00\") → 2 | D2 =COUNTIF(B1:B2,\"<>6:00\") → 1",
         // Whole columns
         "B1 a | B2 b | B3 a | D1 {=MAX(IF(B:B=\"a\",A:A))} → 30 | D2 =MAX(A:A) → 40 | D3 =COUNTA(A:B) → 7",
         "D1 =SUMPRODUCT((A:A>15)*A:A) → 90 | D2 {=SMALL(IF(A:A>15,ROW(A:A)),2)} → 3 | D3 {=MATCH(1,(A:A=30)*1,0)} → 3",

@@ -9,6 +9,7 @@
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
+use rustidocs_sheet::{CellInput, InputContext};
 
 use super::shape::{ValueShape, function_name};
 use super::{RewriteResult, Rewriter, Unsupported};
@@ -259,6 +260,17 @@ impl Rewriter {
         let operator = operators.into_iter().find(|operator| text.starts_with(operator)).unwrap_or_default();
         let value = &text[operator.len()..];
         let whole = Node::StringKind(text.to_owned());
+        // The engine compares a time such as `1:45` as text.
+        if value.contains(':')
+            && let CellInput::Number(time, _) = CellInput::parse(value, &InputContext::default())
+        {
+            let numeric = Node::StringKind(format!("{operator}{time}"));
+            return Ok(match operator {
+                "" | "=" => Criterion::Two(numeric, whole),
+                "<>" => Criterion::NoNumber { whole: numeric, equal: Node::StringKind(value.to_owned()) },
+                _ => Criterion::One(numeric),
+            });
+        }
         let number = value.parse::<f64>().is_ok_and(f64::is_finite);
         let engines = value.is_empty() || number || value.starts_with('#');
         let like_number = value.contains(|c: char| c.is_ascii_digit())
