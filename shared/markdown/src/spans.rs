@@ -119,7 +119,7 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));
     // Later blocks only matter if they define links.
     let next =
-        start + find_parse_start(&text[start..], end.saturating_sub(start + CONTEXT_BYTES_MAX * 7 / 8));
+        start + find_parse_start(&text[start..], end.saturating_sub(start + CONTEXT_BYTES_MAX * 15 / 16));
     let can_stop = end < text.len() && next > wanted.end.max(start) && !text[next..end].contains("]:");
     // A partial row would break its table.
     let end = if end < text.len() { text[start..end].rfind('\n').map_or(end, |at| start + at) } else { end };
@@ -155,7 +155,9 @@ fn scan_lines(text: &str, position: usize) -> (usize, usize) {
         let is_far = position - found > CONTEXT_BYTES_MAX;
         let was_in_list = is_in_list;
         if depth == 0 {
-            is_in_list = !Prefix::parse(line).digits().is_empty() || (is_in_list && !follows_gap);
+            let may_be_item = !line.starts_with(|it: char| it.is_ascii_alphabetic());
+            is_in_list =
+                (may_be_item && !Prefix::parse(line).digits().is_empty()) || (is_in_list && !follows_gap);
         }
         let continues_list = was_in_list && is_in_list && position - found <= LIST_BYTES_MAX;
         // A horizontal rule at the start could be mistaken for front matter.
