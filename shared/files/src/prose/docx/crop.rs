@@ -52,17 +52,20 @@ impl Turn {
     }
 }
 
+/// A crop, followed by flips and turns.
+pub(super) type Transform = (Insets, Turn);
+
 /// Crops the images of one document.
 #[derive(Default)]
 pub(super) struct Cropper {
     /// Results by image name. Both versions of a document with tracked changes must get the same result.
-    done: BTreeMap<(String, (Insets, Turn)), Option<Vec<u8>>>,
+    done: BTreeMap<(String, Transform), Option<Vec<u8>>>,
     spent: Duration,
 }
 
 impl Cropper {
     /// Returns the cropped file, or `None` if it is not a valid PNG or JPEG, or a limit is exceeded.
-    pub(super) fn crop(&mut self, file: &[u8], change: (Insets, Turn)) -> Option<Vec<u8>> {
+    pub(super) fn crop(&mut self, file: &[u8], change: Transform) -> Option<Vec<u8>> {
         let started = Instant::now();
         let entry = self.done.entry((DocumentImage::from_bytes(file).ok()?.name, change));
         let cropped = entry.or_insert_with(|| (self.spent < TIME_MAX).then(|| crop(file, change))?).clone();
@@ -71,7 +74,7 @@ impl Cropper {
     }
 }
 
-fn crop(file: &[u8], ([left, top, right, bottom], turn): (Insets, Turn)) -> Option<Vec<u8>> {
+fn crop(file: &[u8], ([left, top, right, bottom], turn): Transform) -> Option<Vec<u8>> {
     let reader = ImageReader::new(Cursor::new(file)).with_guessed_format().ok()?;
     let (format, mut decoder) = (reader.format()?, reader.into_decoder().ok()?);
     let (orientation, image) = (decoder.orientation().ok()?, DynamicImage::from_decoder(decoder).ok()?);

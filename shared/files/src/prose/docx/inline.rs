@@ -175,7 +175,7 @@ impl Reader<'_> {
         let points = style.split(';').find_map(|it| number(it.strip_prefix("width:")?.strip_suffix("pt")?));
         let turn = drawing.find_all("xfrm").pop().filter(|_| images.len() == 1 && boxes.is_empty());
         let turn = turn.map(crop::Turn::read).unwrap_or_default();
-        let width = first("extent", if turn.quarters % 2 == 0 { "cx" } else { "cy" })
+        let width = first("extent", if turn.quarters.is_multiple_of(2) { "cx" } else { "cy" })
             .and_then(|it| Some(number(&it)? / EMU_PER_PIXEL));
         let width = width.or(points.map(|it| it / 0.75)).filter(|_| images.len() == 1);
         let alt = first("docPr", "descr").unwrap_or_default();
