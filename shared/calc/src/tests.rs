@@ -403,3 +403,59 @@ fn handles_long_cycles_and_dependency_chains_in_any_direction() {
         "formulas should evaluate once the cycle is removed"
     );
 }
+
+#[test]
+fn criteria_match_the_same_cells_however_they_are_written() {
+    let mut fixture = Fixture::new();
+    let cells = "1:45|12:00|10%|5|'5|2024-03-01|'2024-03-01|tea|teapot||#1|'1.2.3|'1:45|TRUE|=NA()|a~b";
+    for (row, typed) in (1..).zip(cells.split('|')) {
+        fixture.put(FIRST_SHEET, &format!("A{row}"), typed);
+        fixture.put(FIRST_SHEET, &format!("B{row}"), &(1 << row).to_string());
+    }
+    let equal: [(&str, &[u32]); 12] = [
+        ("1:45", &[1, 13]),
+        ("12:00 PM", &[2]),
+        ("10%", &[3]),
+        ("5", &[4, 5]),
+        ("2024-03-01", &[6, 7]),
+        ("TEA", &[8]),
+        ("tea*", &[8, 9]),
+        ("#1", &[11]),
+        ("1.2.3", &[12]),
+        ("true", &[14]),
+        ("#N/A", &[15]),
+        ("a~b", &[16]),
+    ];
+    let mut cases = vec![
+        (">", "1:45", vec![2, 3, 4, 6]),
+        (">=", "1:45", vec![1, 2, 3, 4, 6]),
+        ("<=", "10%", vec![1, 3]),
+        ("<", "37:30", vec![1, 2, 3]),
+        (">", "$1,000", vec![6]),
+        (">", "Feb 3, 2024", vec![6]),
+        (">", "2024-02-29 18:00", vec![6]),
+        (">=", "tea", vec![8, 9]),
+        (">", "tea", vec![9]),
+    ];
+    for (operand, rows) in equal {
+        let others = (1..=16).filter(|row| !rows.contains(row)).collect();
+        cases.extend([("", operand, rows.to_vec()), ("=", operand, rows.to_vec()), ("<>", operand, others)]);
+    }
+    for (operator, operand, rows) in cases {
+        fixture.put(FIRST_SHEET, "C1", &format!("'{operator}{operand}"));
+        fixture.put(FIRST_SHEET, "C2", &format!("'{operand}"));
+        let sum = rows.iter().map(|row| 1 << row).sum::<u32>().to_string();
+        let results = [
+            (format!("=SUMIF(A1:A16,\"{operator}{operand}\",B1:B16)"), sum.clone()),
+            (format!("=SUMIF(A1:A16,\"{operator}\"&C2,B1:B16)"), sum.clone()),
+            ("=ROUND(AVERAGEIF(A1:A16,C1,B1:B16)*COUNTIF(A1:A16,C1),0)".into(), sum.clone()),
+            ("=SUMIFS(B1:B16,A1:A16,C1,B1:B16,\"<>x\",A1:A16,C1)".into(), sum.clone()),
+            ("=INDEX(SUMIF(A1:A16,C1:C2,B1:B16),1)".into(), sum),
+            ("=MAXIFS(B1:B16,A1:A16,C1)".into(), (1 << rows.last().unwrap()).to_string()),
+        ];
+        for (formula, result) in results {
+            fixture.put(FIRST_SHEET, "D1", &formula);
+            assert_eq!(fixture.displayed("D1"), result, "{formula} with {operator}{operand}");
+        }
+    }
+}

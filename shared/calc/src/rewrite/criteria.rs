@@ -1,21 +1,45 @@
 //! `COUNTIF` and similar functions. The engine gets some criteria wrong: `<>text` misses numbers and empty
-//! cells, `<=text` and `>=text` are swapped, `>10%` is parsed as text, and an array of criteria matches
-//! nothing.
+//! cells, `<=text` and `>=text` are swapped, `>10%` and `>1:45` are compared as text, text that looks like a
+//! date is never found, and an array of criteria matches nothing.
 //!
-//! Each affected criterion is split into two mutually exclusive criteria that the engine evaluates correctly.
-//! `<>x` becomes `<>x*` and `x?*`, which match cells that do not start with x and cells that have more text
-//! after x. `<=x` becomes `<x` and `=x`. For `<>5`, the engine also matches the text `5`, so those matches
-//! are subtracted.
+//! Each affected criterion is split into a main criterion and a correction, which the engine evaluates
+//! correctly. This happens during evaluation, so the same [`SPLITS`] apply to literal and computed criteria.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
-use rustidocs_sheet::{CellInput, InputContext};
 
-use super::shape::{ValueShape, function_name};
+use super::shape::{StaticType, ValueShape, function_name, static_type};
 use super::{RewriteResult, Rewriter, Unsupported};
 
-/// Maximum number of split criteria in one function.
-const SPLIT_MAX: usize = 4;
+/// Maximum number of corrections in one function. Each one doubles the size of the formula.
+const CORRECTIONS_MAX: usize = 4;
+
+/// Each row has a condition, the main criterion, the sign of the correction, and the two criteria that select
+/// the cells to add or subtract. The first row whose condition is true applies.
+///
+/// `_a` is the criterion, `_b` its operator, `_c` its operand, `_d` the operand as a number if it is one, and
+/// `_e` the operand with tildes escaped. `COUNT(_c&"")` is 1 for a number without any formatting.
+const SPLITS: [[&str; 5]; 10] = [
+    [r#"_c="""#, "_a", "0", "0", "0"],
+    // `<>5` must not match the text `5`.
+    [r#"COUNT(_c&"")"#, "_a", r#"-(_b="<>")"#, r#""*""#, "_c"],
+    // `1:45` matches both the time and the text. Wildcards force a comparison as text.
+    ["ISNUMBER(_d)", "_b&_d", r#"OR(_b="",_b="=")-(_b="<>")"#, r#"_c&"*""#, r#""<>"&_c&"?*""#],
+    [r#"OR(_b="",_b="=")"#, "_a", "0", "0", "0"],
+    [r#"OR(_c="TRUE",_c="FALSE")"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
+    ["LEN(_b)=1", "_a", "0", "0", "0"],
+    [r#"OR(ISNUMBER(FIND("*",_c)),ISNUMBER(FIND("?",_c)))"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
+    [r##"AND(LEFT(_c)="#",OR(RIGHT(_c)="!",_c="#N/A"))"##, "_a", "0", "0", "0"],
+    // `<>x` matches cells that do not start with x, and cells that have more text after x.
+    [r#"_b="<>""#, r#"_b&_e&"*""#, "1", r#""="&_e&"?*""#, r#""<>""#],
+    ["TRUE", "LEFT(_b)&_c", "1", r#""="&_c"#, r#""<>""#],
+];
+
+/// A quick test for criteria that may need splitting: comparisons other than those like `>=5`, and text that
+/// starts like a number or a date.
+const MAY_NEED_SPLIT: &str = r#"IF(ISTEXT(_a),IF(ISNUMBER(FIND(LEFT(_a),"<>=0123456789$€+-. ")),
+    IF(ISNUMBER(FIND(LEFT(_a),"<>=")),COUNT(MID(_a,2+(MID(_a,2,1)="="),255)&""),COUNT(_a&""))=0,
+    ISNUMBER(RIGHT(_a)*FIND(UPPER(LEFT(_a,3)),"JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC"))),FALSE)"#;
 
 /// The operation applied to cells that match all criteria.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,22 +51,14 @@ enum Aggregation {
     Min,
 }
 
-/// A criterion in a form that the engine evaluates correctly.
-enum Criterion {
-    One(Node),
-    Two(Node, Node),
-    /// Selects the first criterion if a test is true, otherwise the second.
-    Either {
-        test: Node,
-        then: Box<Criterion>,
-        other: Box<Criterion>,
-    },
-    /// The `<>` and `=` criteria for the same number. The engine incorrectly includes strings that match the
-    /// `=` criterion.
-    NoNumber {
-        whole: Node,
-        equal: Node,
-    },
+/// The cells that a main criterion misses or wrongly includes.
+struct Correction {
+    /// The index of the range and criterion in the function's arguments.
+    at: usize,
+    /// Evaluates to 1 if the cells are added, -1 if they are subtracted, and 0 if there are none.
+    sign: Node,
+    /// Two ranges and criteria that select the cells.
+    pairs: [(Node, Node); 2],
 }
 
 impl Rewriter {
@@ -94,14 +110,17 @@ impl Rewriter {
         let many: Vec<usize> =
             (0..pairs.len()).filter(|at| self.shape(&pairs[*at].1) != ValueShape::One).collect();
         if many.is_empty() {
-            // The compared value may be needed several times.
-            let criteria: Vec<Node> =
-                pairs.iter_mut().map(|(_, criterion)| operand_mut(criterion).clone()).collect();
+            let suspect = Vec::from_iter((0..pairs.len()).filter(|at| !is_always_correct(&pairs[*at].1)));
+            if suspect.is_empty() {
+                return Ok(self.call(goal, values, &pairs));
+            }
+            let criteria = Vec::from_iter(suspect.iter().map(|at| pairs[*at].1.clone()));
             let matching = self.with_bindings(&criteria, |rewriter, criteria| {
-                for ((_, criterion), cheap) in pairs.iter_mut().zip(criteria) {
-                    *operand_mut(criterion) = cheap.clone();
-                }
-                rewriter.split_criteria(goal, values, &pairs).ok()
+                suspect.iter().zip(criteria).for_each(|(at, cheap)| pairs[*at].1 = cheap.clone());
+                let tests = Vec::from_iter(criteria.chunks(1).map(|it| rewriter.fill(MAY_NEED_SPLIT, it)));
+                let (test, plain) = (rewriter.build_call("OR", &tests), rewriter.call(goal, values, &pairs));
+                let split = rewriter.split_criteria(goal, values, pairs, &suspect).ok()?;
+                Some(rewriter.build_call("IF", &[test, split, plain]))
             });
             return matching.ok_or(Unsupported);
         }
@@ -113,99 +132,94 @@ impl Rewriter {
         Ok(map)
     }
 
-    /// Builds the call for scalar criteria, splitting each as needed.
+    /// Builds the call for scalar criteria, splitting those with the `suspect` indexes.
     fn split_criteria(
         &mut self,
         goal: Aggregation,
         values: Option<&Node>,
-        pairs: &[(Node, Node)],
+        mut pairs: Vec<(Node, Node)>,
+        suspect: &[usize],
     ) -> RewriteResult {
-        let criteria = pairs.iter().map(|(range, criterion)| Ok((range.clone(), self.criterion(criterion)?)));
-        let mut criteria = criteria.collect::<Result<Vec<_>, Unsupported>>()?;
-        let is_split = |(_, criterion): &&(Node, Criterion)| !matches!(criterion, Criterion::One(_));
-        if criteria.iter().filter(is_split).count() <= SPLIT_MAX {
-            return Ok(self.build_match(goal, values, &mut Vec::new(), &criteria));
+        let (mut bindings, mut corrections) = (Vec::new(), Vec::new());
+        for &at in suspect {
+            let [main, sign, first, second] = self.split(&pairs[at].1, &mut bindings)?;
+            pairs[at].1 = main;
+            corrections.push(Correction {
+                at,
+                sign,
+                pairs: [first, second].map(|it| (pairs[at].0.clone(), it)),
+            });
         }
-        // Each split doubles the size of the formula, so splitting is disabled when there are many criteria.
-        let mut tests = Vec::new();
-        for (range, criterion) in &mut criteria {
-            while let Criterion::Either { test, other, .. } = criterion {
-                tests.push(test.clone());
-                *criterion = std::mem::replace(&mut **other, Criterion::One(Node::EmptyArgKind));
-            }
-            if let Criterion::NoNumber { whole, equal } = criterion {
-                tests.push(self.fill("COUNTIFS(_a,\"*\",_a,_b)>0", &[range.clone(), equal.clone()]));
-                *criterion = Criterion::One(whole.clone());
-            }
+        let (applied, omitted) = corrections.split_at(corrections.len().min(CORRECTIONS_MAX));
+        let (template, goals) = match goal {
+            Aggregation::Count | Aggregation::Sum => ("_a", vec![goal]),
+            Aggregation::Average => ("_a/_b", vec![Aggregation::Sum, Aggregation::Count]),
+            Aggregation::Max | Aggregation::Min => (r#"IF(_a="",0,_a)"#, vec![goal]),
+        };
+        let parts =
+            Vec::from_iter(goals.into_iter().map(|it| self.corrected_call(it, values, &pairs, applied)));
+        let mut result = self.fill(template, &parts);
+        // The result is only right if the other corrections select no cells.
+        for Correction { sign, pairs, .. } in omitted {
+            let parts = [sign.clone(), self.call(Aggregation::Count, None, pairs), result];
+            result = self.fill("IF(IF(_a,_b),#N/IMPL!,_c)", &parts);
         }
-        if criteria.iter().filter(is_split).count() > SPLIT_MAX {
-            return Err(Unsupported);
-        }
-        let matching = self.build_match(goal, values, &mut Vec::new(), &criteria);
-        let parts = [self.build_call("OR", &tests), matching, Node::ErrorKind(Error::NIMPL)];
-        Ok(self.fill("IF(_a,_c,_b)", &parts))
+        bindings.push(result);
+        Ok(self.build_call("LET", &bindings))
     }
 
-    /// Builds the call for cells that match the criteria in `done` and `rest`.
-    fn build_match(
+    /// Adds `LET` bindings that apply [`SPLITS`], and returns the variables for its last four columns.
+    fn split(&mut self, criterion: &Node, bindings: &mut Vec<Node>) -> Result<[Node; 4], Unsupported> {
+        let mut bind = |rewriter: &mut Rewriter, template: &str, parts: &[Node]| {
+            let name = rewriter.templates.variable();
+            bindings.extend([name.clone(), rewriter.templates.fill_in_place(template, parts)]);
+            name
+        };
+        let mut parts = vec![criterion.clone()];
+        let operator =
+            r#"LEFT(_a,SWITCH(LEFT(_a,2),"<>",2,"<=",2,">=",2,SWITCH(LEFT(_a),"<",1,">",1,"=",1,0)))"#;
+        parts.push(bind(self, operator, &parts));
+        parts.push(bind(self, r#"IF(ISTEXT(_a),MID(_a,LEN(_b)+1,LEN(_a)),"")"#, &parts));
+        // The full conversion is slow, so it is only tried on text that could be a date or time.
+        let number = r#"IFERROR(_a*1,IF(ISNUMBER(IFERROR(RIGHT(_a)*1,FIND(":",_a))),_b))"#;
+        let value = self.fill("VALUE(TRIM(_c))", &parts);
+        let conversion = [parts[2].clone(), self.rewrite_node(value)?];
+        parts.push(bind(self, number, &conversion));
+        parts.push(bind(self, r#"SUBSTITUTE(_c,"~","~~")"#, &parts));
+        let rows = Vec::from_iter(SPLITS.iter().zip(1..).map(|(row, number)| format!("{},{number}", row[0])));
+        parts.push(bind(self, &format!("IFS({})", rows.join(",")), &parts));
+        Ok([1, 2, 3, 4]
+            .map(|at| bind(self, &format!("CHOOSE(_f,{})", SPLITS.map(|row| row[at]).join(",")), &parts)))
+    }
+
+    /// Builds a count, sum, maximum or minimum with corrections. The maximum or minimum of no cells is `""`.
+    fn corrected_call(
         &mut self,
         goal: Aggregation,
         values: Option<&Node>,
-        done: &mut Vec<Node>,
-        rest: &[(Node, Criterion)],
+        pairs: &[(Node, Node)],
+        corrections: &[Correction],
     ) -> Node {
-        let [(range, criterion), rest @ ..] = rest else { return self.call(goal, values, done) };
-        self.build_match_with(goal, values, done, (range, criterion), rest)
+        let is_additive = matches!(goal, Aggregation::Count | Aggregation::Sum);
+        let [correction, rest @ ..] = corrections else {
+            let parts = [goal, Aggregation::Count].map(|goal| self.call(goal, values, pairs));
+            return self.fill(if is_additive { "_a" } else { r#"IF(_b=0,"",_a)"# }, &parts);
+        };
+        let mut corrected = [pairs, &correction.pairs].concat();
+        corrected.swap_remove(correction.at);
+        let [main, extra] = [pairs, &corrected].map(|pairs| self.corrected_call(goal, values, pairs, rest));
+        let extreme = if goal == Aggregation::Max { "MAX" } else { "MIN" };
+        // If a subtracted cell holds the extreme value, the next best one is unknown.
+        let combined = format!(
+            r#"LET(_v,_a,_w,IF(_c,_b,""),IF(_w="",_v,IF(_c<0,IF(_v=_w,#N/IMPL!,_v),IF(_v="",_w,{extreme}(_v,_w)))))"#
+        );
+        self.fill(
+            if is_additive { "_a+IF(_c,_c*_b,0)" } else { &combined },
+            &[main, extra, correction.sign.clone()],
+        )
     }
 
-    /// Builds the function call for cells that match the given criterion as well as the criteria in `done`
-    /// and `rest`.
-    fn build_match_with(
-        &mut self,
-        goal: Aggregation,
-        values: Option<&Node>,
-        done: &mut Vec<Node>,
-        (range, criterion): (&Node, &Criterion),
-        rest: &[(Node, Criterion)],
-    ) -> Node {
-        let mut with = |rewriter: &mut Rewriter, goal: Aggregation, criteria: &[&Node]| {
-            done.extend(criteria.iter().flat_map(|criterion| [range.clone(), (*criterion).clone()]));
-            let matching = rewriter.build_match(goal, values, done, rest);
-            done.truncate(done.len() - 2 * criteria.len());
-            matching
-        };
-        let text = Node::StringKind("*".to_owned());
-        // The result is the sum or the difference of two matches.
-        let (first, sign, second) = match criterion {
-            Criterion::One(criterion) => return with(self, goal, &[criterion]),
-            Criterion::Either { test, then, other } => {
-                let then = self.build_match_with(goal, values, done, (range, then), rest);
-                let other = self.build_match_with(goal, values, done, (range, other), rest);
-                return self.fill("IF(_a,_b,_c)", &[test.clone(), then, other]);
-            }
-            Criterion::NoNumber { whole, equal } if matches!(goal, Aggregation::Max | Aggregation::Min) => {
-                let texts = with(self, Aggregation::Count, &[&text, equal]);
-                let parts = [texts, with(self, goal, &[whole]), Node::ErrorKind(Error::NIMPL)];
-                return self.fill("IF(_a=0,_b,_c)", &parts);
-            }
-            Criterion::NoNumber { whole, equal } => (whole, '-', vec![&text, equal]),
-            Criterion::Two(first, second) => (first, '+', vec![second]),
-        };
-        let template = match goal {
-            Aggregation::Count | Aggregation::Sum => &format!("_a{sign}_b"),
-            Aggregation::Average => &format!("(_a{sign}_b)/(_c{sign}_d)"),
-            Aggregation::Max => "IF(_c=0,_b,IF(_d=0,_a,MAX(_a,_b)))",
-            Aggregation::Min => "IF(_c=0,_b,IF(_d=0,_a,MIN(_a,_b)))",
-        };
-        let mut both = |goal| [with(self, goal, &[first]), with(self, goal, &second)];
-        let mut parts = Vec::from(both(if goal == Aggregation::Average { Aggregation::Sum } else { goal }));
-        if !matches!(goal, Aggregation::Count | Aggregation::Sum) {
-            parts.extend(both(Aggregation::Count));
-        }
-        self.fill(template, &parts)
-    }
-
-    fn call(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[Node]) -> Node {
+    fn call(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[(Node, Node)]) -> Node {
         let name = match goal {
             Aggregation::Count => "COUNTIFS",
             Aggregation::Sum => "SUMIFS",
@@ -218,163 +232,28 @@ impl Rewriter {
             // Only numeric values count.
             args.push(Node::StringKind("<1E308".to_owned()));
         }
-        args.extend_from_slice(pairs);
+        args.extend(pairs.iter().cloned().flat_map(<[Node; 2]>::from));
         self.build_call(name, &args)
     }
-
-    fn criterion(&mut self, criterion: &Node) -> Result<Criterion, Unsupported> {
-        match criterion {
-            Node::StringKind(text) => self.literal_criterion(text),
-            Node::OpConcatenateKind { left, right } => match &**left {
-                Node::StringKind(operator) if matches!(&**operator, "<>" | "<=" | ">=") => {
-                    if super::shape::static_type(right) == super::shape::StaticType::Number {
-                        let whole = criterion.clone();
-                        return Ok(match &**operator {
-                            "<>" => {
-                                let equal = self.fill("\"=\"&_a", std::slice::from_ref(&**right));
-                                Criterion::NoNumber { whole, equal }
-                            }
-                            _ => Criterion::One(whole),
-                        });
-                    }
-                    Ok(self.operator_criterion(operator, right, criterion))
-                }
-                Node::StringKind(start)
-                    if !start.is_empty()
-                        && !["<>", "<=", ">="].iter().any(|double| start.starts_with(double)) =>
-                {
-                    Ok(Criterion::One(criterion.clone()))
-                }
-                _ => Ok(self.dynamic_criterion(criterion)),
-            },
-            Node::ReferenceKind { .. } | Node::NamedVariableKind { .. } | Node::FunctionKind { .. } => {
-                Ok(self.dynamic_criterion(criterion))
-            }
-            _ => Ok(Criterion::One(criterion.clone())),
-        }
-    }
-
-    /// Converts a literal criterion.
-    fn literal_criterion(&mut self, text: &str) -> Result<Criterion, Unsupported> {
-        let operators = ["<>", "<=", ">=", "<", ">", "="];
-        let operator = operators.into_iter().find(|operator| text.starts_with(operator)).unwrap_or_default();
-        let value = &text[operator.len()..];
-        let whole = Node::StringKind(text.to_owned());
-        // The engine compares a time such as `1:45` as text.
-        if value.contains(':')
-            && let CellInput::Number(time, _) = CellInput::parse(value, &InputContext::default())
-        {
-            let numeric = Node::StringKind(format!("{operator}{time}"));
-            return Ok(match operator {
-                "" | "=" => Criterion::Two(numeric, whole),
-                "<>" => Criterion::NoNumber { whole: numeric, equal: Node::StringKind(value.to_owned()) },
-                _ => Criterion::One(numeric),
-            });
-        }
-        let number = value.parse::<f64>().is_ok_and(f64::is_finite);
-        let engines = value.is_empty() || number || value.starts_with('#');
-        let like_number = value.contains(|c: char| c.is_ascii_digit())
-            && !value.contains(|c: char| c.is_alphabetic() || matches!(c, '*' | '?' | '~' | '"'));
-        if number && operator == "<>" {
-            return Ok(Criterion::NoNumber { whole, equal: Node::StringKind(format!("={value}")) });
-        }
-        if engines {
-            return Ok(Criterion::One(whole));
-        }
-        if ["true", "false"].contains(&&*value.to_lowercase()) {
-            return if matches!(operator, "" | "=" | "<>") {
-                Ok(Criterion::One(whole))
-            } else {
-                Err(Unsupported)
-            };
-        }
-        let value = Node::StringKind(value.to_owned());
-        if !matches!(operator, "<>" | "<=" | ">=") {
-            if !like_number {
-                return Ok(Criterion::One(whole));
-            }
-            let parts = [Node::StringKind(operator.to_owned()), value, whole];
-            return Ok(Criterion::One(self.fill("IFERROR(_a&VALUE(_b),_c)", &parts)));
-        }
-        if like_number {
-            return Ok(self.operator_criterion(operator, &value, &whole));
-        }
-        if let Node::StringKind(value) = &value
-            && value.contains(['*', '?'])
-        {
-            return if operator == "<>" { Ok(Criterion::One(whole)) } else { Err(Unsupported) };
-        }
-        Ok(self.split_text_criterion(operator, &value))
-    }
-
-    /// Converts `<>`, `<=` or `>=` followed by a value that may be a number or text.
-    fn operator_criterion(&mut self, operator: &str, value: &Node, whole: &Node) -> Criterion {
-        let test = self.fill(
-            "IF(ISTEXT(_a),AND(_a<>\"\",ISERROR(VALUE(_a)),ISERROR(FIND(\"*\",_a)),ISERROR(FIND(\"?\",_a))),FALSE)",
-            std::slice::from_ref(value),
-        );
-        let then = Box::new(self.split_text_criterion(operator, value));
-        let parts = [Node::StringKind(operator.to_owned()), value.clone(), whole.clone()];
-        let whole = self.fill("IF(ISTEXT(_b),IFERROR(_a&VALUE(_b),_c),_c)", &parts);
-        let other = match operator {
-            "<>" => {
-                let equal =
-                    "IF(ISNUMBER(_a),\"=\"&_a,IF(ISTEXT(_a),IF(_a=\"\",_b,IFERROR(\"=\"&VALUE(_a),_b)),_b))";
-                // A text value never equals an error value.
-                let equal = self.fill(equal, &[value.clone(), Node::StringKind("=#N/A".to_owned())]);
-                Criterion::NoNumber { whole, equal }
-            }
-            _ => Criterion::One(whole),
-        };
-        Criterion::Either { test, then, other: Box::new(other) }
-    }
-
-    /// Converts a criterion that comes from a cell or function, whose value is not known in advance.
-    fn dynamic_criterion(&mut self, criterion: &Node) -> Criterion {
-        let one = std::slice::from_ref(criterion);
-        let test = self.fill(
-            "IF(ISTEXT(_a),IF(OR(LEFT(_a,2)=\"<>\",LEFT(_a,2)=\"<=\",LEFT(_a,2)=\">=\"),AND(LEN(_a)>2,\
-             ISERROR(VALUE(MID(_a,3,255))),ISERROR(FIND(\"*\",_a)),ISERROR(FIND(\"?\",_a))),FALSE),FALSE)",
-            one,
-        );
-        let first = self.fill("IF(LEFT(_a,2)=\"<>\",_a&\"*\",LEFT(_a,1)&MID(_a,3,255))", one);
-        let second = self.fill("IF(LEFT(_a,2)=\"<>\",MID(_a,3,255)&\"?*\",\"=\"&MID(_a,3,255))", one);
-        let is_no_number = "IF(ISTEXT(_a),IF(LEFT(_a,2)=\"<>\",ISNUMBER(VALUE(MID(_a,3,255))),FALSE),FALSE)";
-        let no_number =
-            Criterion::NoNumber { whole: criterion.clone(), equal: self.fill("\"=\"&MID(_a,3,255)", one) };
-        let other = Criterion::Either {
-            test: self.fill(is_no_number, one),
-            then: Box::new(no_number),
-            other: Box::new(Criterion::One(criterion.clone())),
-        };
-        Criterion::Either { test, then: Box::new(Criterion::Two(first, second)), other: Box::new(other) }
-    }
-
-    /// Returns two disjoint text criteria that together match the same cells as the original.
-    fn split_text_criterion(&mut self, operator: &str, value: &Node) -> Criterion {
-        let [first, second] = match operator {
-            "<>" => ["\"<>\"&_a&\"*\"", "_a&\"?*\""],
-            "<=" => ["\"<\"&_a", "\"=\"&_a"],
-            _ => ["\">\"&_a", "\"=\"&_a"],
-        };
-        let value = std::slice::from_ref(value);
-        Criterion::Two(self.fill(first, value), self.fill(second, value))
-    }
 }
 
-/// Returns true if a criterion is a literal operator followed by a computed value.
-fn has_operator(criterion: &Node) -> bool {
-    matches!(criterion, Node::OpConcatenateKind { left, .. } if matches!(**left, Node::StringKind(_)))
-}
-
-/// Returns a criterion's operand.
-fn operand_mut(criterion: &mut Node) -> &mut Node {
-    if !has_operator(criterion) {
-        return criterion;
-    }
+/// Returns true if a criterion is known to need no splitting, which keeps common formulas small.
+fn is_always_correct(criterion: &Node) -> bool {
+    let is_comparison = |text: &str| matches!(text, "" | "=" | "<" | ">" | "<=" | ">=");
     match criterion {
-        Node::OpConcatenateKind { right, .. } => right,
-        criterion => criterion,
+        Node::StringKind(text) => {
+            let (operator, operand) =
+                text.split_at(text.find(|it| !"<>=".contains(it)).unwrap_or(text.len()));
+            text == "<>"
+                || is_comparison(operator) && operand.parse().is_ok_and(f64::is_finite)
+                || matches!(operator, "" | "=") && !operand.contains(|it: char| it.is_ascii_digit())
+        }
+        Node::OpConcatenateKind { left, right } => {
+            matches!(&**left, Node::StringKind(it) if is_comparison(it))
+                && static_type(right) == StaticType::Number
+        }
+        Node::NumberKind(_) | Node::BooleanKind(_) | Node::EmptyArgKind => true,
+        _ => static_type(criterion) == StaticType::Number,
     }
 }
 
