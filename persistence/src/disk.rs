@@ -10,6 +10,10 @@ use crate::error::{Error, IoContext};
 
 /// Makes a file's data durable.
 pub(crate) fn sync_data(file: &File, path: &Path) -> Result<(), Error> {
+    #[cfg(feature = "sim")]
+    if rustidocs_runtime::sim::trigger_bug("skipped-fsync") {
+        return Ok(());
+    }
     trace_result("fsync", "cannot fsync", path, file.sync_data())
 }
 
@@ -33,9 +37,10 @@ pub(crate) fn remove(path: &Path) -> Result<(), Error> {
     trace_result("remove", "cannot remove", path, fs::remove_file(path))
 }
 
-/// Truncates a file to `length` bytes.
+/// Truncates a file to `length` bytes, and makes its new length durable.
 pub(crate) fn truncate(file: &File, length: u64, path: &Path) -> Result<(), Error> {
-    trace_result("cut", "cannot truncate", path, file.set_len(length))
+    trace_result("cut", "cannot truncate", path, file.set_len(length))?;
+    sync_all(file, path)
 }
 
 fn trace_result(step: &str, failed: &'static str, path: &Path, result: io::Result<()>) -> Result<(), Error> {
@@ -49,5 +54,13 @@ pub(crate) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, Error> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         read => read.map(Some).io_context("cannot read", path),
+    }
+}
+
+/// Returns true if a file exists.
+pub(crate) fn exists(path: &Path) -> Result<bool, Error> {
+    match fs::metadata(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        found => found.map(|_| true).io_context("cannot stat", path),
     }
 }

@@ -158,6 +158,13 @@ pub(crate) enum InstallError {
     Unknown(Error),
 }
 
+impl InstallError {
+    pub(crate) fn cause(self) -> Error {
+        let (InstallError::Before(error) | InstallError::Unknown(error)) = self;
+        error
+    }
+}
+
 /// Writes a new file and syncs its data. Its directory entry is not durable yet.
 pub(crate) fn write_durably(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     let mut file = File::create(path).io_context("cannot create", path)?;

@@ -81,7 +81,7 @@ impl Store {
         let (lock, recovered, report) = recovery::open(&layout, config.cut_torn, replay)?;
         let history = recovery::read_history(&layout)?;
         let id = recovery::read_or_create_id(&layout)?;
-        let incomplete = AtomicBool::new(recovery::is_incomplete(&layout)?);
+        let incomplete = AtomicBool::new(disk::exists(&layout.incomplete_marker())?);
         let ends = std::array::from_fn(|range| recovered.get(range).map_or(0, |range| range.end));
         let range = |of: &RecoveredRange| Range::new(of.manifest.clone(), of.end, of.log_bytes);
         let ranges: Vec<Range> = recovered.iter().map(range).collect();
@@ -494,10 +494,8 @@ impl Store {
             let reaches = range.durable_end.load(Ordering::Acquire);
             if reaches > manifest.reaches {
                 let noted = Manifest { reaches, ..manifest.clone() };
-                match noted.install(&core.layout.range(manifest.range)) {
-                    Ok(()) => *manifest = noted,
-                    Err(InstallError::Before(error) | InstallError::Unknown(error)) => return Err(error),
-                }
+                noted.install(&core.layout.range(manifest.range)).map_err(InstallError::cause)?;
+                *manifest = noted;
             }
         }
         Ok(())

@@ -163,7 +163,7 @@ impl Journal {
         format::end_record(&mut self.record, length);
         self.write(self.at)?;
         tell();
-        self.sync()?;
+        disk::sync_data(&self.file, &self.path)?;
         self.at += length;
         if self.at > self.length / 2 {
             self.grow();
@@ -212,19 +212,11 @@ impl Journal {
         self.record.extend_from_slice(&header.encode());
         self.record.resize(PAGE_BYTES, 0);
         self.write(format::header_position(self.pass))?;
-        self.sync()
+        disk::sync_data(&self.file, &self.path)
     }
 
     fn write(&self, at: u64) -> Result<(), Error> {
         self.file.write_all_at(&self.record, at).io_context("cannot write", &self.path)
-    }
-
-    fn sync(&self) -> Result<(), Error> {
-        #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::trigger_bug("skipped-fsync") {
-            return Ok(());
-        }
-        disk::sync_data(&self.file, &self.path)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 
@@ -22,7 +22,7 @@ use crate::recovery::salvage::back_up_file;
 /// Returns [`Error::Damaged`], [`Error::Version`], or [`Error::Io`] on failure, leaving the journal
 /// unchanged.
 pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
-    remove_if_exists(layout, false)?;
+    remove_if_exists(layout, &layout.journal_new())?;
     let path = layout.journal();
     let Some(journal) = disk::read_if_exists(&path)? else { return Ok(()) };
     let pieces = read_chunks(&journal).map_err(|bad| match bad {
@@ -41,13 +41,13 @@ pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
     for piece in missing {
         increments.write(piece)?;
     }
-    for ((range, number), increment) in &increments.files {
-        disk::sync_all(&increment.file, &layout.range(*range).log(*number))?;
+    for increment in increments.files.values() {
+        disk::sync_all(&increment.file, &increment.path)?;
     }
     if redone > 0 {
         tracing::info!(bytes = redone, "recovered writes from the journal after a crash");
     }
-    remove_if_exists(layout, true)
+    remove_if_exists(layout, &layout.journal())
 }
 
 /// Writes every readable journal chunk to its incremental file, overwriting existing data, and removes the
@@ -65,23 +65,21 @@ pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
             opened => opened.io_context("cannot open for writing", &path)?,
         };
         back_up_file(&path)?;
-        pieces
-            .iter()
-            .try_for_each(|it| file.write_all_at(it.bytes, it.at))
-            .io_context("cannot write", &path)?;
+        for piece in pieces {
+            file.write_all_at(piece.bytes, piece.at).io_context("cannot write", &path)?;
+        }
         disk::sync_all(&file, &path)?;
     }
-    remove_if_exists(layout, true)
+    remove_if_exists(layout, &layout.journal())
 }
 
-/// Removes the journal if it exists. If `finished` is false, removes the partially created journal instead.
-fn remove_if_exists(layout: &StoreLayout, finished: bool) -> Result<(), Error> {
-    let path = if finished { layout.journal() } else { layout.journal_new() };
-    match fs::metadata(&path) {
-        Ok(_) => disk::remove(&path).and_then(|()| disk::sync_dir(layout.dir())),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(error).io_context("cannot stat", &path),
+/// Durably removes a file from the store's directory, if it exists.
+fn remove_if_exists(layout: &StoreLayout, path: &Path) -> Result<(), Error> {
+    if !disk::exists(path)? {
+        return Ok(());
     }
+    disk::remove(path)?;
+    disk::sync_dir(layout.dir())
 }
 
 /// The incremental files that have data in the journal, opened lazily.

@@ -160,24 +160,10 @@ impl LogFile {
     pub(crate) fn sync(&self) -> Result<(), Error> {
         let written = self.written.load(Ordering::Acquire);
         self.flush()?;
-        self.sync_file()?;
+        disk::sync_data(&self.file, &self.path)?;
         self.begun.fetch_max(written, Ordering::Relaxed);
         self.mark_durable(written);
         Ok(())
-    }
-
-    fn sync_file(&self) -> Result<(), Error> {
-        #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::trigger_bug("skipped-fsync") {
-            return Ok(());
-        }
-        disk::sync_data(&self.file, &self.path)
-    }
-
-    /// Truncates the file and makes its new length durable.
-    pub(crate) fn truncate(&self, length: u64) -> Result<(), Error> {
-        disk::truncate(&self.file, length, &self.path)?;
-        disk::sync_all(&self.file, &self.path)
     }
 }
 

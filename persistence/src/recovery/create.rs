@@ -111,7 +111,5 @@ fn create_range(folder: &RangeDir) -> Result<(), Error> {
     let manifest = Manifest::initial(folder.range);
     let log = folder.log(1);
     fs::File::create(&log).io_context("cannot create", &log)?;
-    manifest.install(folder).map_err(|not_installed| match not_installed {
-        InstallError::Before(error) | InstallError::Unknown(error) => error,
-    })
+    manifest.install(folder).map_err(InstallError::cause)
 }

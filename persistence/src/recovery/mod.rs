@@ -15,11 +15,9 @@ pub(crate) mod repair;
 mod report;
 pub(crate) mod salvage;
 
-use std::io::ErrorKind;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rustidocs_runtime::fs;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
@@ -28,7 +26,7 @@ use shared::slot::Slot;
 pub use report::{RangeReport, RecoveryReport, TornTail};
 
 use crate::disk;
-use crate::error::{Error, IoContext};
+use crate::error::Error;
 use crate::history::LogHistory;
 use crate::journal::redo::redo;
 use crate::layout::StoreLayout;
@@ -117,7 +115,7 @@ fn recover(
     create::placeholders(layout)?;
     redo(layout)?;
     let mut ranges = in_parallel(0..RANGES, |range| range::scan(layout.range(range)))?;
-    if !is_incomplete(layout)? {
+    if !disk::exists(&layout.incomplete_marker())? {
         range::drop_incomplete_writes(&mut ranges);
     }
     in_parallel(&mut ranges, |range| range::replay(range, replay))?;
@@ -125,15 +123,6 @@ fn recover(
     let recovered = in_parallel(ranges, range::finalize)?;
     let ranges = recovered.iter().map(|recovered| recovered.report.clone()).collect();
     Ok((recovered, RecoveryReport { ranges, elapsed: began.elapsed() }))
-}
-
-/// Returns true if the store is marked by [`Store::mark_incomplete`](crate::Store::mark_incomplete).
-pub(crate) fn is_incomplete(layout: &StoreLayout) -> Result<bool, Error> {
-    match fs::metadata(layout.incomplete_marker()) {
-        Ok(_) => Ok(true),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error).io_context("cannot stat", &layout.incomplete_marker()),
-    }
 }
 
 /// Reads a store's log history, which is empty if none was ever recorded.

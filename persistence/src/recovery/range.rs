@@ -146,9 +146,7 @@ fn reset_partial_range(
     let number = manifest.next_number();
     let log = LogFile::create(&folder.log(number), number)?;
     let manifest = Manifest { logs: vec![number], receiving: true, ..Manifest::initial(folder.range) };
-    manifest.install(&folder).map_err(|not_installed| match not_installed {
-        InstallError::Before(error) | InstallError::Unknown(error) => error,
-    })?;
+    manifest.install(&folder).map_err(InstallError::cause)?;
     report.removed.append(&mut remove_unlisted_files(&folder, &manifest)?);
     tracing::warn!(
         range = folder.range,
@@ -174,7 +172,7 @@ fn truncate_and_sync_log(found: &IncrementInfo, cut_torn: bool) -> Result<Option
             "a crash left an incomplete write at the end of the log, and truncation is disabled",
         ));
     }
-    log.truncate(found.valid)?;
+    disk::truncate(&log.file, found.valid, &log.path)?;
     let torn = TornTail { file: found.path.clone(), at: found.valid, bytes: found.length - found.valid };
     tracing::warn!(%torn, "truncated an incomplete write left by a crash");
     debug_assert!(found.valid == 0 || found.valid >= HEADER_BYTES as u64);

@@ -102,7 +102,8 @@ fn describe(lost: &[String]) -> String {
 
 /// Backs up all of a range's files. Returns an unused file number.
 fn back_up_range(folder: &RangeDir) -> Result<u64, Error> {
-    create_range_dir(folder)?;
+    fs::create_dir_all(&folder.path).io_context("cannot create", &folder.path)?;
+    folder.path.parent().map_or(Ok(()), disk::sync_dir)?;
     let mut highest = 0;
     for path in files(folder)? {
         match parse_file_name(&path) {
@@ -114,11 +115,6 @@ fn back_up_range(folder: &RangeDir) -> Result<u64, Error> {
     }
     let named = Manifest::read(folder).ok().flatten().map_or(0, |manifest| manifest.next_number());
     Ok(named.max(highest + 1))
-}
-
-fn create_range_dir(folder: &RangeDir) -> Result<(), Error> {
-    fs::create_dir_all(&folder.path).io_context("cannot create", &folder.path)?;
-    folder.path.parent().map_or(Ok(()), disk::sync_dir)
 }
 
 /// Infers the live files from their names and headers.
@@ -166,8 +162,7 @@ fn truncate_log(folder: &RangeDir, manifest: &Manifest) -> Result<(u64, u64), Er
         for path in manifest.logs[at..].iter().rev().map(|number| folder.log(*number)) {
             let kept = if path == file && offset >= HEADER_BYTES as u64 { offset } else { 0 };
             cut += length(&path).saturating_sub(kept.max(HEADER_BYTES as u64));
-            let log = open(&path)?;
-            disk::truncate(&log, kept, &path).and_then(|()| disk::sync_all(&log, &path))?;
+            disk::truncate(&open(&path)?, kept, &path)?;
         }
     }
 }
@@ -266,5 +261,5 @@ fn open(path: &Path) -> Result<File, Error> {
 
 fn install(folder: &RangeDir, manifest: &Manifest) -> Result<(), Error> {
     disk::sync_dir(&folder.path)?;
-    manifest.install(folder).map_err(|(InstallError::Before(error) | InstallError::Unknown(error))| error)
+    manifest.install(folder).map_err(InstallError::cause)
 }
