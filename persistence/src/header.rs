@@ -46,6 +46,10 @@ pub(crate) enum HeaderError {
 }
 
 impl Header {
+    pub(crate) fn log(range: usize, number: u64, start: u64) -> Header {
+        Header { kind: HeaderKind::Log, range: range as u16, number, start }
+    }
+
     pub(crate) fn encode(&self) -> [u8; HEADER_BYTES] {
         let mut bytes = [0; HEADER_BYTES];
         bytes[..8].copy_from_slice(self.kind.magic());

@@ -113,15 +113,11 @@ pub(crate) enum RangeFileName {
 impl RangeFileName {
     pub(crate) fn parse(name: &str) -> RangeFileName {
         match name.split_once('.') {
-            None if name == "manifest" => RangeFileName::Manifest,
-            Some(("manifest", "new")) => RangeFileName::ManifestNew,
-            Some(("base", number)) => {
-                parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Base)
-            }
-            Some(("log", number)) => {
-                parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Log)
-            }
-            _ => RangeFileName::Foreign,
+            None if name == "manifest" => Self::Manifest,
+            Some(("manifest", "new")) => Self::ManifestNew,
+            Some(("base", number)) => parse_canonical(number).map_or(Self::Foreign, Self::Base),
+            Some(("log", number)) => parse_canonical(number).map_or(Self::Foreign, Self::Log),
+            _ => Self::Foreign,
         }
     }
 }

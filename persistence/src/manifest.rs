@@ -87,18 +87,15 @@ impl Manifest {
         let range = field("range ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid range"))?;
         let base = field("base ").ok_or(ManifestError::Form("invalid base"))?;
         let logs = field("logs ").ok_or(ManifestError::Form("invalid logs"))?;
+        let mut numbers = logs.split(' ').map(parse_canonical);
         let reaches =
             field("reaches ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid end"))?;
         let manifest = Manifest {
             range: usize::try_from(range).unwrap_or(usize::MAX),
             receiving: base == RECEIVING,
             base: parse_base(base).ok_or(ManifestError::Form("invalid base"))?,
-            start: logs
-                .split(' ')
-                .next()
-                .and_then(parse_canonical)
-                .ok_or(ManifestError::Form("invalid logs"))?,
-            logs: logs.split(' ').skip(1).map(parse_canonical).collect::<Option<_>>().unwrap_or_default(),
+            start: numbers.next().flatten().ok_or(ManifestError::Form("invalid logs"))?,
+            logs: numbers.collect::<Option<_>>().unwrap_or_default(),
             reaches,
         };
         if manifest.range >= RANGES {

@@ -122,6 +122,16 @@ pub(crate) fn seal(mut records: &mut [u8]) {
     }
 }
 
+/// Returns the payload of the first record, which must have the given offset, or the reason it is invalid.
+#[inline]
+pub(crate) fn valid_payload(records: &[u8], offset: u64) -> Result<&[u8], &'static str> {
+    let (raw, rest) = records.split_first_chunk().ok_or("the record's header is truncated")?;
+    let header = RecordHeader::decode(raw);
+    header.invalid_reason(offset, rest.len() as u64).map_or(Ok(()), Err)?;
+    let payload = &rest[..header.length as usize];
+    if record_crc(raw, payload) == header.crc { Ok(payload) } else { Err("record CRC mismatch") }
+}
+
 /// A logged mutation: its slot, its position in the log stream, and its bytes.
 pub(crate) type LocatedEffect<'a> = (Slot, u64, &'a [u8]);
 
@@ -129,17 +139,12 @@ pub(crate) type LocatedEffect<'a> = (Slot, u64, &'a [u8]);
 /// error message.
 pub(crate) fn parse_mutations(
     range: usize,
-    offset: u64,
+    mut offset: u64,
     mut records: &[u8],
 ) -> Result<Vec<LocatedEffect<'_>>, &'static str> {
-    let (mut items, mut offset) = (Vec::new(), offset);
-    while let Some((raw, rest)) = records.split_first_chunk::<RECORD_HEADER_BYTES>() {
-        let header = RecordHeader::decode(raw);
-        header.invalid_reason(offset, rest.len() as u64).map_or(Ok(()), Err)?;
-        let (payload, next) = rest.split_at(header.length as usize);
-        if record_crc(raw, payload) != header.crc {
-            return Err("record CRC mismatch");
-        }
+    let mut items = Vec::new();
+    while !records.is_empty() {
+        let payload = valid_payload(records, offset)?;
         let first = offset + RECORD_HEADER_BYTES as u64;
         for item in Items::new(payload) {
             let item = item.map_err(|_| "the item lengths do not match the record length")?;
@@ -151,9 +156,10 @@ pub(crate) fn parse_mutations(
             let slot = slot.ok_or("an item's slot is outside the range")?;
             items.push((slot, first + item.at as u64, item.bytes));
         }
-        (records, offset) = (next, first + payload.len() as u64);
+        records = &records[RECORD_HEADER_BYTES + payload.len()..];
+        offset = first + payload.len() as u64;
     }
-    if records.is_empty() { Ok(items) } else { Err("the record's header is truncated") }
+    Ok(items)
 }
 
 /// A single logged mutation or base file entry.

@@ -16,25 +16,22 @@ use crate::record_reader::{NextRecord, RecordReader};
 
 /// The cutoff of each slot in a range, which is the log offset at which the slot was dumped.
 #[derive(Debug)]
-pub(crate) struct CutOffsets {
-    first_slot: usize,
-    cuts: Vec<u64>,
-}
+pub(crate) struct CutOffsets(Vec<u64>);
 
 impl CutOffsets {
     /// Returns the cutoffs for a range that has no base file, so that the entire log is replayed.
-    pub(crate) fn none(range: usize) -> CutOffsets {
-        CutOffsets { first_slot: range * SLOTS_PER_RANGE, cuts: vec![0; SLOTS_PER_RANGE] }
+    pub(crate) fn none() -> CutOffsets {
+        CutOffsets(vec![0; SLOTS_PER_RANGE])
     }
 
     /// Returns true if the base file already includes the slot's mutation at this log position.
     #[inline]
     pub(crate) fn covers(&self, slot: Slot, position: u64) -> bool {
-        position < self.cuts[slot.index() - self.first_slot]
+        position < self.0[slot.index() % SLOTS_PER_RANGE]
     }
 
     pub(crate) fn highest(&self) -> u64 {
-        self.cuts.iter().copied().max().unwrap_or_default()
+        self.0.iter().copied().max().unwrap_or_default()
     }
 }
 
@@ -67,7 +64,7 @@ pub(crate) fn restore(
             if item.slot == CUTS_SLOT {
                 let cuts = decode_cutoffs(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
                 let cuts = cuts.ok_or_else(|| Error::damaged(&path, at, "the cut table is incomplete"))?;
-                table = Some(CutOffsets { first_slot: folder.range * SLOTS_PER_RANGE, cuts });
+                table = Some(CutOffsets(cuts));
                 continue;
             }
             let slot = Slot::new(item.slot).filter(|slot| slot.range() == folder.range).ok_or_else(|| {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use shared::limits::{JOURNAL_BYTES_MAX, RANGES};
 
 use crate::header::{Header, HeaderError, HeaderKind};
-use crate::record::{ITEM_HEADER_BYTES, Items, RECORD_HEADER_BYTES, RecordHeader, record_crc, seal};
+use crate::record::{ITEM_HEADER_BYTES, Items, RECORD_HEADER_BYTES, RecordHeader, seal, valid_payload};
 
 /// Alignment of headers and records in bytes, so that a torn write never damages an older record.
 pub(super) const PAGE_BYTES: usize = 4096;
@@ -107,8 +107,7 @@ pub(super) fn read_chunks(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, Journ
     while let Some((offset, payload)) = record(journal, at)
         && offset == offset_at(pass, at as u64)
     {
-        for item in Items::new(payload) {
-            let piece = item.ok().and_then(|item| JournalChunk::decode(item.slot, item.bytes));
+        for piece in chunks(payload) {
             pieces.push(
                 piece.ok_or(JournalError::Damaged(at as u64, "the record contains no increment data"))?,
             );
@@ -129,14 +128,15 @@ pub(super) fn read_all_chunks(journal: &[u8]) -> Vec<JournalChunk<'_>> {
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
     while at < journal.len() {
         let payload = record(journal, at).map_or(&[][..], |(_, payload)| payload);
-        pieces.extend(
-            Items::new(payload)
-                .map_while(Result::ok)
-                .filter_map(|it| JournalChunk::decode(it.slot, it.bytes)),
-        );
+        pieces.extend(chunks(payload).flatten());
         at += (RECORD_HEADER_BYTES + payload.len()).next_multiple_of(PAGE_BYTES);
     }
     pieces
+}
+
+/// Decodes the items of a record. Yields `None` for a malformed item.
+fn chunks(payload: &[u8]) -> impl Iterator<Item = Option<JournalChunk<'_>>> {
+    Items::new(payload).map(|item| item.ok().and_then(|item| JournalChunk::decode(item.slot, item.bytes)))
 }
 
 /// Returns the current pass, which is the most recent pass with a valid header.
@@ -158,14 +158,12 @@ fn last_pass(journal: &[u8]) -> Result<u64, JournalError> {
 
 /// Returns the offset and payload of a valid record at this position, from any pass.
 fn record(journal: &[u8], at: usize) -> Option<(u64, &[u8])> {
-    let (raw, rest) = journal.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
-    let header = RecordHeader::decode(raw);
-    let of_a_pass = header.offset % PASS_STRIDE == at as u64 % PASS_STRIDE;
-    if !of_a_pass || header.invalid_reason(header.offset, rest.len() as u64).is_some() {
+    let rest = journal.get(at..)?;
+    let offset = RecordHeader::decode(rest.first_chunk()?).offset;
+    if offset % PASS_STRIDE != at as u64 % PASS_STRIDE {
         return None;
     }
-    let payload = rest.get(..header.length as usize)?;
-    (record_crc(raw, payload) == header.crc).then_some((header.offset, payload))
+    Some((offset, valid_payload(rest, offset).ok()?))
 }
 
 #[cfg(test)]

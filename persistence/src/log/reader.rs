@@ -133,10 +133,8 @@ fn walk_file(
             return Err(Error::Version { file: path.clone(), found, known: VERSION });
         }
         Err(HeaderError::Unreadable) => {
-            position.tail(increment, reader.file()).check_torn_header(
-                &position.expected_header(increment).encode(),
-                "the header is not readable",
-            )?;
+            let expected = Header::log(folder.range, increment.number, start);
+            position.tail(increment, reader.file()).check_torn_header(&expected.encode())?;
             return Ok(start);
         }
     }
@@ -159,16 +157,6 @@ fn walk_file(
 }
 
 impl IncrementPosition<'_> {
-    /// Returns the expected header of the incremental file.
-    fn expected_header(&self, increment: &IncrementInfo) -> Header {
-        Header {
-            kind: HeaderKind::Log,
-            range: self.folder.range as u16,
-            number: increment.number,
-            start: self.start,
-        }
-    }
-
     fn tail<'a>(&self, increment: &'a IncrementInfo, file: &'a File) -> Tail<'a> {
         Tail {
             path: &increment.path,
@@ -180,8 +168,7 @@ impl IncrementPosition<'_> {
     }
 
     fn check(&self, increment: &IncrementInfo, header: Header) -> Result<(), Error> {
-        let expected = self.expected_header(increment);
-        if (header.range, header.number) != (expected.range, expected.number) {
+        if (header.range, header.number) != (self.folder.range as u16, increment.number) {
             let what = format!("the header belongs to log {} of range {}", header.number, header.range);
             return Err(Error::damaged(&increment.path, 0, what));
         }
@@ -222,11 +209,8 @@ fn walk_items(
             LogItem::Dependency { record: offset - RECORD_HEADER_BYTES as u64, dependency }
         } else {
             let Some(slot) = Slot::new(slot).filter(|slot| slot.range() == folder.range) else {
-                return Err(Error::damaged(
-                    path,
-                    at,
-                    format!("slot {slot} is outside this file's slot range"),
-                ));
+                let what = format!("slot {slot} is outside this file's slot range");
+                return Err(Error::damaged(path, at, what));
             };
             let position = offset + item_at as u64;
             LogItem::Effect { slot, position, bytes }

@@ -31,7 +31,8 @@ pub(crate) struct Tail<'a> {
 impl Tail<'_> {
     /// Returns an error unless the unreadable header could have been caused by a crash. `expected` is the
     /// correct header.
-    pub(crate) fn check_torn_header(&self, expected: &[u8; HEADER_BYTES], what: &str) -> Result<(), Error> {
+    pub(crate) fn check_torn_header(&self, expected: &[u8; HEADER_BYTES]) -> Result<(), Error> {
+        let what = "the header is not readable";
         // The header's last byte immediately precedes the first record.
         self.reject_if_valid_data_follows(0, HEADER_BYTES as u64 - 1, what)?;
         let found = self.read(0, self.length.min(HEADER_BYTES as u64))?;
@@ -61,14 +62,10 @@ impl Tail<'_> {
     /// data was written, so they cannot be the result of an interrupted write.
     fn reject_if_valid_data_follows(&self, at: u64, after: u64, what: &str) -> Result<(), Error> {
         if self.followed {
-            return Err(self.corruption_error(at, format!("{what}, but a later log file contains data")));
+            return Err(Error::damaged(self.path, at, format!("{what}, but a later log file contains data")));
         }
-        match self.find_valid_record(after)? {
-            Some(later) => {
-                Err(self.corruption_error(at, format!("{what}, but a valid record follows at byte {later}")))
-            }
-            None => Ok(()),
-        }
+        let Some(later) = self.find_valid_record(after)? else { return Ok(()) };
+        Err(Error::damaged(self.path, at, format!("{what}, but a valid record follows at byte {later}")))
     }
 
     /// Returns an error if only the record's length is wrong: it claims to extend past the end of the file,
@@ -76,7 +73,7 @@ impl Tail<'_> {
     fn reject_corrupt_length(&self, at: u64, raw: &[u8; RECORD_HEADER_BYTES]) -> Result<(), Error> {
         let payload = self.read(at + RECORD_HEADER_BYTES as u64, self.length)?;
         if crc_with_length(payload.len() as u32, raw, &payload) == RecordHeader::decode(raw).crc {
-            return Err(self.corruption_error(at, "incorrect record length".to_owned()));
+            return Err(Error::damaged(self.path, at, "incorrect record length"));
         }
         Ok(())
     }
@@ -130,10 +127,6 @@ impl Tail<'_> {
     }
 
     fn unexplained_corruption_error(&self, at: u64, what: &str) -> Error {
-        self.corruption_error(at, format!("{what} (not caused by a crash)"))
-    }
-
-    fn corruption_error(&self, at: u64, what: String) -> Error {
-        Error::damaged(self.path, at, what)
+        Error::damaged(self.path, at, format!("{what} (not caused by a crash)"))
     }
 }

@@ -11,6 +11,7 @@ use crate::error::{Error, IoContext};
 use crate::layout::{RangeDir, RangeFileName, StoreLayout, parse_canonical};
 use crate::manifest::{InstallError, Manifest, write_durably};
 use crate::recovery::in_parallel;
+use crate::recovery::range::parse_file_name;
 
 const FORMAT_TITLE: &str = "rustidocs store ";
 const FORMAT_VERSION: u16 = 1;
@@ -94,11 +95,9 @@ fn reject_orphaned_data(layout: &StoreLayout, folder: &RangeDir) -> Result<(), E
     };
     for entry in entries {
         let entry = entry.io_context("cannot read", &folder.path)?;
-        let holds = matches!(
-            RangeFileName::parse(&entry.file_name().to_string_lossy()),
-            RangeFileName::Base(_) | RangeFileName::Log(_)
-        );
-        if holds && entry.metadata().io_context("cannot stat", &entry.path())?.len() > 0 {
+        if let RangeFileName::Base(_) | RangeFileName::Log(_) = parse_file_name(&entry.path())
+            && entry.metadata().io_context("cannot stat", &entry.path())?.len() > 0
+        {
             let what = format!("the file is missing, but {} contains data", entry.path().display());
             return Err(Error::damaged(&layout.format(), 0, what));
         }

@@ -69,7 +69,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
         return Ok(());
     }
     let cuts = match manifest.base {
-        None => CutOffsets::none(folder.range),
+        None => CutOffsets::none(),
         Some((number, length)) => {
             report.bytes += length;
             restore(folder, number, length, |slot, entry| {

@@ -59,7 +59,7 @@ pub(super) fn rebuild_log(
     let mut end = manifest.start;
     for path in manifest.logs.iter().map(|number| folder.log(*number)) {
         let Some(bytes) = disk::read_if_exists(&path)? else { continue };
-        let header = bytes.get(..HEADER_BYTES).and_then(|raw| Header::decode(HeaderKind::Log, raw).ok());
+        let header = Header::decode(HeaderKind::Log, &bytes).ok();
         // A file that belongs elsewhere, or overlaps the previous one, has no valid records at this offset.
         let header = header.filter(|header| usize::from(header.range) == range);
         let start = header.map_or(end, |header| header.start.max(end));
@@ -79,7 +79,7 @@ pub(super) fn rebuild_log(
     }
     records.take(&mut bytes);
     seal(&mut bytes);
-    let header = Header { kind: HeaderKind::Log, range: range as u16, number, start };
+    let header = Header::log(range, number, start);
     write_durably(&path, &[&header.encode()[..], &bytes].concat())?;
     (manifest.start, manifest.logs, manifest.reaches) = (start, vec![number], records.end());
 

@@ -19,7 +19,7 @@ use crate::layout::{RangeDir, RangeFileName};
 use crate::log::LogFile;
 use crate::log::reader::walk;
 use crate::manifest::{InstallError, Manifest};
-use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, record_crc};
+use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, valid_payload};
 
 pub(super) const NOTHING_LOST: &str = "No data was lost.";
 
@@ -56,7 +56,7 @@ pub(super) fn salvage_valid_records(
     let mut manifest = known.map_or_else(|| guess_manifest(folder), Ok)?;
     let cuts = match manifest.base {
         Some((old, length)) => restore(folder, old, length, |_, _| Ok(())).ok(),
-        None => Some(CutOffsets::none(folder.range)),
+        None => Some(CutOffsets::none()),
     };
     let mut lost = Vec::new();
     // Without the cutoffs, there is no way to tell which slots need the mutations in a corrupt record.
@@ -175,9 +175,9 @@ fn repair_header(folder: &RangeDir, number: u64) -> Result<bool, Error> {
         return Ok(false);
     };
     let start = RecordHeader::decode(record).offset;
-    let (header, log) =
-        (Header { kind: HeaderKind::Log, range: folder.range as u16, number, start }, open(&path)?);
-    log.write_all_at(&header.encode(), 0).io_context("cannot write", &path)?;
+    let log = open(&path)?;
+    log.write_all_at(&Header::log(folder.range, number, start).encode(), 0)
+        .io_context("cannot write", &path)?;
     disk::sync_all(&log, &path).map(|()| true)
 }
 
@@ -233,10 +233,7 @@ fn salvage_base(
 /// Returns the payload of the record at this position in a file, if the record is valid. `start` is the
 /// offset of the file's first record.
 pub(super) fn record(file: &[u8], at: usize, start: u64) -> Option<&[u8]> {
-    let (raw, rest) = file.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
-    let header = RecordHeader::decode(raw);
-    let fits = header.invalid_reason(offset_at(at as u64, start), rest.len() as u64).is_none();
-    rest.get(..header.length as usize).filter(|payload| fits && record_crc(raw, payload) == header.crc)
+    valid_payload(file.get(at..)?, offset_at(at as u64, start)).ok()
 }
 
 /// Returns an incremental file's header and its first record header, if the file is long enough.
