@@ -10,7 +10,6 @@ use crate::base::SlotEntries;
 use crate::base::new::{PendingBase, RewriteReport};
 use crate::error::Error;
 use crate::generation::Generation;
-use crate::log::pending::NextLog;
 use crate::manifest::Manifest;
 use crate::state::Core;
 
@@ -24,13 +23,10 @@ pub struct RangeReceiver {
 impl RangeReceiver {
     /// Clears the range in memory and on disk, and starts its log stream at `start`. Blocks on disk I/O.
     pub(crate) fn begin(core: &Arc<Core>, range: usize, start: u64) -> Result<RangeReceiver, Error> {
-        let (new, log) = PendingBase::create(core, range, |old, number| {
+        let (new, switched) = PendingBase::create(core, range, |old, number| {
             let logs = vec![number];
             Some(Manifest { range: old.range, base: None, receiving: true, start, logs, reaches: start })
         })?;
-        let next = NextLog { log: Arc::new(log), number: new.number(), restart: Some(start) };
-        let switched = new.state().pending.lock().switch(next);
-        core.request_write(switched);
         core.wait_written_blocking(switched)?;
         new.remove_old_files();
         Ok(RangeReceiver { new })

@@ -18,12 +18,12 @@ use crate::history::{LogHistory, Offsets};
 use crate::layout::StoreLayout;
 use crate::log::piece::LogChunk;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
-use crate::log::writer::{Increment, LogWriter};
+use crate::log::writer::LogWriter;
 use crate::manifest::{InstallError, Manifest, write_durably};
 use crate::poison::Poison;
 use crate::range::{Range, RangeStatus};
 use crate::receive::RangeReceiver;
-use crate::recovery::{self, RecoveredRange, RecoveryReport, Replay};
+use crate::recovery::{self, RecoveryReport, Replay};
 use crate::signal::{Signal, Urgency};
 use crate::state::{AppendBatch, Core};
 use crate::store_id::StoreId;
@@ -82,11 +82,10 @@ impl Store {
         let history = recovery::read_history(&layout)?;
         let id = recovery::read_or_create_id(&layout)?;
         let incomplete = AtomicBool::new(disk::exists(&layout.incomplete_marker())?);
-        let ends = std::array::from_fn(|range| recovered.get(range).map_or(0, |range| range.end));
-        let range = |of: &RecoveredRange| Range::new(of.manifest.clone(), of.end, of.log_bytes);
-        let ranges: Vec<Range> = recovered.iter().map(range).collect();
-        let ranges: Box<[Range; RANGES]> =
-            ranges.try_into().map_err(|_| Error::NoSuchRange { range: recovered.len() })?;
+        let ends: Offsets = std::array::from_fn(|range| recovered[range].increment.end);
+        let ranges = Box::new(std::array::from_fn(|range| {
+            Range::new(recovered[range].manifest.clone(), ends[range], recovered[range].log_bytes)
+        }));
         let core = Arc::new(Core {
             layout,
             id,
@@ -114,7 +113,7 @@ impl Store {
             rewriting: Mutex::new(config.rewriting),
             _lock: lock,
         });
-        let increments = recovered.into_iter().map(Increment::from).collect();
+        let increments = recovered.into_iter().map(|range| range.increment).collect();
         let drivers = (LogWriter::new(Arc::clone(&core), increments), Syncer::new(Arc::clone(&core)));
         let owner = Owner { core, drivers: Mutex::new(Some(drivers)), threads: Mutex::new(None) };
         Ok((Store { owner: Arc::new(owner) }, report))

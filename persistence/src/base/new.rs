@@ -10,8 +10,10 @@ use rustidocs_runtime::time::Instant;
 use super::writer::{BaseWriter, FinishedBase};
 use crate::disk;
 use crate::error::Error;
+use crate::generation::Generation;
 use crate::layout::RangeDir;
 use crate::log::LogFile;
+use crate::log::pending::NextLog;
 use crate::manifest::{InstallError, Manifest};
 use crate::range::Range;
 use crate::state::Core;
@@ -45,23 +47,20 @@ pub(crate) struct PendingBase {
 
 impl PendingBase {
     /// Creates both files and installs a new manifest, which `manifest` builds from the old manifest and the
-    /// file number. If the callback returns `None`, a base file cannot be created at this time. The caller
-    /// must switch the writer to the new incremental file.
+    /// file number. If the callback returns `None`, a base file cannot be created at this time. Also returns
+    /// the generation after which the writer has switched to the new incremental file.
     pub(crate) fn create(
         core: &Arc<Core>,
         range: usize,
         manifest: impl FnOnce(&Manifest, u64) -> Option<Manifest>,
-    ) -> Result<(PendingBase, LogFile), Error> {
+    ) -> Result<(PendingBase, Generation), Error> {
         core.poison.check()?;
         let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
         if state.rewriting.swap(true, Ordering::AcqRel) {
             return Err(Error::RewriteRunning { range });
         }
-        let made = PendingBase::prepare(core, state, range, manifest);
-        if made.is_err() {
-            state.finish_rewrite(Some(Instant::now()));
-        }
-        made
+        PendingBase::prepare(core, state, range, manifest)
+            .inspect_err(|_| state.finish_rewrite(Some(Instant::now())))
     }
 
     fn prepare(
@@ -69,7 +68,7 @@ impl PendingBase {
         state: &Range,
         range: usize,
         manifest: impl FnOnce(&Manifest, u64) -> Option<Manifest>,
-    ) -> Result<(PendingBase, LogFile), Error> {
+    ) -> Result<(PendingBase, Generation), Error> {
         let folder = core.layout.range(range);
         let mut old = state.manifest.lock();
         let number = old.next_number();
@@ -89,12 +88,12 @@ impl PendingBase {
                 return Err(error);
             }
         }
+        let restart = next.receiving.then_some(next.start);
         let older = std::mem::replace(&mut *old, next);
-        Ok((PendingBase { core: Arc::clone(core), base, folder, number, older, installed: false }, log))
-    }
-
-    pub(crate) fn number(&self) -> u64 {
-        self.number
+        drop(old);
+        let switched = state.pending.lock().switch(NextLog { log: Arc::new(log), restart });
+        core.request_write(switched);
+        Ok((PendingBase { core: Arc::clone(core), base, folder, number, older, installed: false }, switched))
     }
 
     pub(crate) fn range(&self) -> usize {

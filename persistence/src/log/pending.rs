@@ -28,7 +28,6 @@ pub(crate) struct PendingRecords {
 #[derive(Debug)]
 pub(crate) struct NextLog {
     pub(crate) log: Arc<LogFile>,
-    pub(crate) number: u64,
     /// Offset at which the log stream restarts, if any. The old stream is then discarded.
     pub(crate) restart: Option<u64>,
 }
@@ -47,10 +46,7 @@ impl PendingRecords {
         encode: impl FnOnce(&mut Vec<u8>),
     ) -> Result<AppendOutcome, InvalidRecordItem> {
         self.records.push(slot.number(), encode)?;
-        Ok(AppendOutcome {
-            generation: self.generation,
-            backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX,
-        })
+        Ok(self.outcome())
     }
 
     /// Appends a mutation that is part of a multi-slot write.
@@ -69,6 +65,11 @@ impl PendingRecords {
     /// Appends complete, sealed records from another node's log verbatim.
     pub(crate) fn append_records(&mut self, records: &[u8]) -> AppendOutcome {
         self.records.append_sealed(records);
+        self.outcome()
+    }
+
+    #[inline]
+    fn outcome(&self) -> AppendOutcome {
         AppendOutcome {
             generation: self.generation,
             backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX,

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
-use super::pending::{NextLog, PendingRecords};
+use super::pending::PendingRecords;
 use crate::base::SlotEntries;
 use crate::base::new::{PendingBase, RewriteReport};
 use crate::base::writer::{BaseWriter, FinishedBase};
@@ -67,7 +67,7 @@ impl<'a> SlotDump<'a> {
 
 impl Rewrite {
     pub(crate) fn begin(core: &Arc<Core>, range: usize) -> Result<Rewrite, Error> {
-        let (new, log) = PendingBase::create(core, range, |old, number| {
+        let (new, switched) = PendingBase::create(core, range, |old, number| {
             // A range that is still being received is incomplete, but a base file written from it would be
             // treated as complete.
             (!old.receiving).then(|| Manifest {
@@ -76,9 +76,6 @@ impl Rewrite {
                 ..old.clone()
             })
         })?;
-        let next = NextLog { log: Arc::new(log), number: new.number(), restart: None };
-        let switched = new.state().pending.lock().switch(next);
-        core.request_write(switched);
         Ok(Rewrite { new, stage: Stage::Switching(switched) })
     }
 

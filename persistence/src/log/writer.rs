@@ -10,7 +10,7 @@ use super::pending::NextLog;
 use crate::dependency;
 use crate::error::Error;
 use crate::generation::Generation;
-use crate::header::{HEADER_BYTES, Header, HeaderKind};
+use crate::header::{HEADER_BYTES, Header};
 use crate::record::seal;
 use crate::state::Core;
 
@@ -38,7 +38,6 @@ pub(crate) enum WriteMode {
 #[derive(Debug)]
 pub(crate) struct Increment {
     pub(crate) log: Arc<LogFile>,
-    pub(crate) number: u64,
     /// The offset up to which the log stream has been written.
     pub(crate) end: u64,
     /// True if the header is written.
@@ -117,9 +116,11 @@ impl LogWriter {
 
     fn switch(&mut self, range: usize, next_log: NextLog) -> Result<(), Error> {
         let (state, increment) = (&self.core.ranges[range], &mut self.increments[range]);
-        let restart = next_log.restart;
-        increment.switch(next_log)?;
-        if let Some(start) = restart {
+        // Recovery relies on the current file being synced before the first write to the next one.
+        increment.log.sync()?;
+        increment.log = next_log.log;
+        increment.has_header = false;
+        if let Some(start) = next_log.restart {
             increment.end = start;
             state.restart_at(start);
             self.core.followers.restart_range(range, start);
@@ -134,9 +135,7 @@ impl Increment {
     fn write(&mut self, range: usize, records: &[u8], mode: WriteMode) -> Result<bool, Error> {
         let needs_header = !self.has_header;
         if needs_header {
-            let header =
-                Header { kind: HeaderKind::Log, range: range as u16, number: self.number, start: self.end };
-            self.log.write(&header.encode())?;
+            self.log.write(&Header::log(range, self.log.number, self.end).encode())?;
             self.has_header = true;
         }
         if mode == WriteMode::ToFile || !self.log.try_buffer(records) {
@@ -144,15 +143,5 @@ impl Increment {
         }
         self.end += records.len() as u64;
         Ok(needs_header)
-    }
-
-    /// Switches to another file. Recovery relies on the current file being synced before the first write to
-    /// the next one.
-    fn switch(&mut self, next: NextLog) -> Result<(), Error> {
-        self.log.sync()?;
-        self.log = next.log;
-        self.number = next.number;
-        self.has_header = false;
-        Ok(())
     }
 }

@@ -15,8 +15,6 @@ pub(crate) mod repair;
 mod report;
 pub(crate) mod salvage;
 
-use std::sync::Arc;
-
 use parking_lot::Mutex;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::Instant;
@@ -31,7 +29,6 @@ use crate::history::LogHistory;
 use crate::journal::redo::redo;
 use crate::layout::StoreLayout;
 use crate::lock::DirectoryLock;
-use crate::log::LogFile;
 use crate::log::writer::Increment;
 use crate::manifest::{Manifest, write_durably};
 use crate::store_id::StoreId;
@@ -70,24 +67,10 @@ impl Replay for () {
 pub(crate) struct RecoveredRange {
     pub(crate) manifest: Manifest,
     /// The incremental file that new records are written to.
-    pub(crate) log: LogFile,
-    pub(crate) has_header: bool,
-    /// End of the log stream.
-    pub(crate) end: u64,
+    pub(crate) increment: Increment,
     /// Total size of all incremental files in bytes.
     pub(crate) log_bytes: u64,
     pub(crate) report: RangeReport,
-}
-
-impl From<RecoveredRange> for Increment {
-    fn from(recovered: RecoveredRange) -> Increment {
-        Increment {
-            number: recovered.manifest.logs.last().copied().unwrap_or_default(),
-            log: Arc::new(recovered.log),
-            end: recovered.end,
-            has_header: recovered.has_header,
-        }
-    }
 }
 
 /// Acquires the lock, creates the store if needed, and recovers every range. See [`crate::Config::cut_torn`]

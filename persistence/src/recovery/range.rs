@@ -1,6 +1,7 @@
 //! Recovers a single range. See "Recovery" in FORMAT.md.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rustidocs_runtime::fs;
 
@@ -13,6 +14,7 @@ use crate::history::Offsets;
 use crate::layout::{RangeDir, RangeFileName};
 use crate::log::LogFile;
 use crate::log::reader::{IncrementInfo, LogItem, LogScan, walk};
+use crate::log::writer::Increment;
 use crate::manifest::{InstallError, Manifest};
 use crate::recovery::report::{RangeReport, TornTail};
 use crate::recovery::{RecoveredRange, Replay};
@@ -125,14 +127,10 @@ pub(super) fn finalize(range: RecoveringRange) -> Result<RecoveredRange, Error> 
     record_end(&folder, &mut manifest, walked.end)?;
     let last =
         last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "the manifest lists no log files"))?;
-    Ok(RecoveredRange {
-        log: LogFile::open(&last.path, last.number, last.valid)?,
-        has_header: last.valid > 0,
-        end: walked.end,
-        log_bytes: walked.increments.iter().map(|found| found.valid).sum(),
-        manifest,
-        report,
-    })
+    let log = Arc::new(LogFile::open(&last.path, last.number, last.valid)?);
+    let increment = Increment { log, end: walked.end, has_header: last.valid > 0 };
+    let log_bytes = walked.increments.iter().map(|found| found.valid).sum();
+    Ok(RecoveredRange { manifest, increment, log_bytes, report })
 }
 
 /// Creates an empty log for a partially received range. Some of the range's earlier data may be missing, so
@@ -152,7 +150,8 @@ fn reset_partial_range(
         range = folder.range,
         "a range sync from another node was interrupted; the range is now empty"
     );
-    Ok(RecoveredRange { log, has_header: false, end: 0, log_bytes: 0, manifest, report })
+    let increment = Increment { log: Arc::new(log), end: 0, has_header: false };
+    Ok(RecoveredRange { manifest, increment, log_bytes: 0, report })
 }
 
 /// Truncates a partially written tail, and syncs any data that a process crash left in the page cache.
