@@ -110,12 +110,10 @@ impl RunQueue {
     fn trim(&mut self) {
         let end = self.first + self.runs.len() as u64;
         let needed = self.followers.values().min().copied().unwrap_or(end);
-        for _ in self.first..needed {
-            if let Some(run) = self.runs.pop_front() {
-                self.bytes -= run.bytes.len();
-                self.first += 1;
-            }
+        for run in self.runs.drain(..(needed - self.first) as usize) {
+            self.bytes -= run.bytes.len();
         }
+        self.first = needed;
     }
 }
 

@@ -4,22 +4,19 @@
 //! The kernel reports a writeback error only once, so a second fsync can succeed even though the data was
 //! lost. Nothing is ever retried: the process that runs the store exits or fails over.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::error::Error;
 
 #[derive(Debug, Default)]
 pub(crate) struct Poison {
-    set: AtomicBool,
     reason: OnceLock<Arc<str>>,
 }
 
 impl Poison {
     /// Rejects all further operations. Only the first reason is kept.
     pub(crate) fn set(&self, reason: &str) {
-        self.reason.get_or_init(|| Arc::from(reason));
-        if !self.set.swap(true, Ordering::AcqRel) {
+        if self.reason.set(Arc::from(reason)).is_ok() {
             tracing::error!(reason, "the store no longer accepts writes");
         }
     }
@@ -27,12 +24,11 @@ impl Poison {
     /// Rejects all further operations because the store was closed. This is not a failure.
     pub(crate) fn close(&self) {
         self.reason.get_or_init(|| Arc::from("the store was closed"));
-        self.set.store(true, Ordering::Release);
     }
 
     #[inline]
     pub(crate) fn is_set(&self) -> bool {
-        self.set.load(Ordering::Acquire)
+        self.reason.get().is_some()
     }
 
     #[inline]

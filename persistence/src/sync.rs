@@ -149,10 +149,7 @@ impl Syncer {
             false => self.sync_logs(&logs, tell),
         };
         self.core.end_sync();
-        if let Err(error) = synced {
-            self.core.poison(&error);
-            return Err(error);
-        }
+        synced.inspect_err(|error| self.core.poison(error))?;
         if !files.is_empty() {
             let took = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
             self.core.last_commit_us.store(took, Ordering::Relaxed);
@@ -172,12 +169,11 @@ impl Syncer {
     /// journal is missing or full.
     fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
         if self.journal.is_none() && !self.without_journal {
-            let created = Journal::create(&self.core.layout);
-            // This can happen if the disk is full. The store still works without a journal.
-            let told = created.inspect_err(
-                |error| tracing::warn!(%error, "no journal is available; syncing logs directly"),
-            );
-            self.journal = told.ok();
+            match Journal::create(&self.core.layout) {
+                Ok(journal) => self.journal = Some(journal),
+                // This can happen if the disk is full. The store still works without a journal.
+                Err(error) => tracing::warn!(%error, "no journal is available; syncing logs directly"),
+            }
             self.without_journal = self.journal.is_none();
         }
         let stretches = logs.iter().map(|(_, log)| log.unsynced_range());
@@ -201,10 +197,9 @@ impl Syncer {
             tracing::warn!(%error, "journal disabled; syncing logs directly");
             self.without_journal = true;
             // If the journal remains, replaying it is a no-op.
-            let removed = self.journal.take().map_or(Ok(()), Journal::remove);
-            removed.unwrap_or_else(
-                |error| tracing::warn!(%error, "the journal will be removed at the next startup"),
-            );
+            if let Some(Err(error)) = self.journal.take().map(Journal::remove) {
+                tracing::warn!(%error, "the journal will be removed at the next startup");
+            }
         }
         Ok(())
     }

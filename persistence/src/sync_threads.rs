@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 use std::thread::{Builder, JoinHandle};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use shared::limits::FSYNC_THREADS_MAX;
 
 use crate::error::Error;
@@ -67,7 +67,7 @@ impl SyncThreads {
             self.state.added.notify_one();
         }
         while let Some(file) = queue.files.pop_front() {
-            queue = self.state.sync_one(queue, &file);
+            self.state.sync_one(&mut queue, &file);
         }
         while queue.running > 0 {
             self.state.done.wait(&mut queue);
@@ -87,15 +87,11 @@ impl Drop for SyncThreads {
     }
 }
 
-type QueueGuard<'w> = parking_lot::MutexGuard<'w, Queue>;
-
 impl State {
     /// Syncs one file from the queue. The lock is released for the duration of the fsync.
-    fn sync_one<'w>(&'w self, mut queue: QueueGuard<'w>, file: &LogFile) -> QueueGuard<'w> {
+    fn sync_one(&self, queue: &mut MutexGuard<'_, Queue>, file: &LogFile) {
         queue.running += 1;
-        drop(queue);
-        let synced = file.sync();
-        let mut queue = self.queue.lock();
+        let synced = MutexGuard::unlocked(queue, || file.sync());
         queue.running -= 1;
         if let Err(error) = synced {
             queue.error.get_or_insert(error);
@@ -103,7 +99,6 @@ impl State {
         if queue.running == 0 && queue.files.is_empty() {
             self.done.notify_one();
         }
-        queue
     }
 }
 
@@ -111,7 +106,7 @@ fn run_worker(state: &State) {
     let mut queue = state.queue.lock();
     while !queue.ends {
         match queue.files.pop_front() {
-            Some(file) => queue = state.sync_one(queue, &file),
+            Some(file) => state.sync_one(&mut queue, &file),
             None => state.added.wait(&mut queue),
         }
     }

@@ -47,11 +47,8 @@ impl Threads {
 
     /// Writes everything pending on the calling thread. Returns false if the writer is busy.
     pub(crate) fn write_now(&self) -> bool {
-        self.lent.try_lock().is_some_and(|mut writer| {
-            // An error poisons the store, so it is reported to every waiting caller.
-            let _poisoned = writer.step();
-            true
-        })
+        // An error poisons the store, so it is reported to every waiting caller.
+        self.lent.try_lock().map(|mut writer| writer.step()).is_some()
     }
 
     /// Returns a closure that writes any data that exists only in the journal to a range's log file. The

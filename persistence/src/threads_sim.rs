@@ -36,10 +36,7 @@ impl Threads {
 
     /// Writes everything pending. Returns false if a write is already in progress.
     pub(crate) fn write_now(&self) -> bool {
-        self.drivers.try_lock().is_some_and(|mut drivers| {
-            let _poisoned = drivers.0.step();
-            true
-        })
+        self.drivers.try_lock().map(|mut drivers| drivers.0.step()).is_some()
     }
 
     /// Returns a closure that writes any data that exists only in the journal to a range's log file.

@@ -11,7 +11,7 @@ use crate::disk;
 use crate::error::{Error, IoContext};
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::{CUTS_SLOT, seal};
-use crate::record_buffer::{InvalidRecordItem, RecordBuffer};
+use crate::record_buffer::RecordBuffer;
 
 /// A base file that is being written. Dropping it before [`BaseWriter::finish`] removes the file.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct BaseWriter {
     taken: Vec<u8>,
     /// The log offset at which each slot was dumped.
     cuts: Vec<Option<u64>>,
-    bad: Option<u16>,
+    failed: bool,
     entries: u64,
     finished: bool,
 }
@@ -47,7 +47,7 @@ impl BaseWriter {
             records: RecordBuffer::new(0),
             taken: Vec::new(),
             cuts: vec![None; SLOTS_PER_RANGE],
-            bad: None,
+            failed: false,
             entries: 0,
             finished: false,
         };
@@ -71,7 +71,7 @@ impl BaseWriter {
     /// Finishes writing a slot, and flushes the buffer if enough data has accumulated. The slot must already
     /// have been dumped.
     pub(crate) fn end_slot(&mut self, slot: Slot) -> Result<(), Error> {
-        if self.cuts[slot.index() - usize::from(self.first_slot)].is_none() || self.bad.is_some() {
+        if self.cuts[slot.index() - usize::from(self.first_slot)].is_none() || self.failed {
             return Err(Error::SlotNotDumped { slot: slot.number() });
         }
         if self.records.len() >= RECORD_BYTES_TARGET { self.flush() } else { Ok(()) }
@@ -101,9 +101,7 @@ impl BaseWriter {
     }
 
     fn push(&mut self, slot: u16, encode: impl FnOnce(&mut Vec<u8>)) {
-        if let Err(InvalidRecordItem) = self.records.push(slot, encode) {
-            self.bad.get_or_insert(slot);
-        }
+        self.failed |= self.records.push(slot, encode).is_err();
     }
 
     fn flush(&mut self) -> Result<(), Error> {
@@ -139,7 +137,7 @@ impl SlotEntries<'_> {
 
     /// Marks the slot as incomplete, so that the base file is discarded.
     pub fn fail(&mut self) {
-        self.base.bad = Some(self.slot.number());
+        self.base.failed = true;
     }
 
     /// Writes the buffer if it is large enough. Blocks on disk I/O, so the slot should no longer be locked.
