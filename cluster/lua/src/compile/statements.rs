@@ -190,11 +190,10 @@ impl Builder<'_> {
             places.push(place);
         }
         let first = self.push_exactly(values, places.len())?;
-        places
-            .into_iter()
-            .enumerate()
-            .rev()
-            .try_for_each(|(index, place)| self.write(place, first + index as u32))
+        for (index, place) in places.into_iter().enumerate().rev() {
+            self.write(place, first + index as u32)?;
+        }
+        Ok(())
     }
 
     /// Makes places use a copy of a register. In `t[i], i = 1, 2`, the variable `i` is assigned first.

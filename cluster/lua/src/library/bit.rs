@@ -41,10 +41,8 @@ fn fold(state: &mut State, operation: fn(u32, u32) -> u32) -> Result<u32> {
 }
 
 fn to_hex(state: &mut State) -> Result<u32> {
-    let (value, digits) = (
-        bits_argument(state, 1)?,
-        if state.count() < 2 { 8 } else { bits_argument(state, 2)?.cast_signed() },
-    );
+    let value = bits_argument(state, 1)?;
+    let digits = if state.count() < 2 { 8 } else { bits_argument(state, 2)?.cast_signed() };
     let text = if digits < 0 { format!("{value:08X}") } else { format!("{value:08x}") };
     state.return_string(&text[8 - digits.unsigned_abs().min(8) as usize..])
 }

@@ -152,7 +152,8 @@ impl<'t> Directive<'t> {
     }
 }
 
-fn take_while<'t>(rest: &mut &'t [u8], accepts: impl Fn(&u8) -> bool) -> &'t [u8] {
+/// Consumes the leading bytes that satisfy a condition.
+pub(super) fn take_while<'t>(rest: &mut &'t [u8], accepts: impl Fn(&u8) -> bool) -> &'t [u8] {
     let (taken, after) = rest.split_at(rest.iter().take_while(|byte| accepts(byte)).count());
     *rest = after;
     taken

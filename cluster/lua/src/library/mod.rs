@@ -40,10 +40,9 @@ pub(crate) struct Globals {
 impl Globals {
     /// Sets `KEYS` and `ARGV`.
     pub(crate) fn set_arguments(&self, state: &mut State, values: [Val; 2]) -> Result<()> {
-        self.argument_names
-            .into_iter()
-            .zip(values)
-            .try_for_each(|(name, value)| state.set(self.running, name, value))
+        let [keys, arguments] = self.argument_names;
+        state.set(self.running, keys, values[0])?;
+        state.set(self.running, arguments, values[1])
     }
 }
 

@@ -6,9 +6,9 @@ use crate::{heap, scope};
 
 pub(super) const FUNCTIONS: Functions = &[
     ("pack", pack),
-    ("unpack", |state| unpack(state, None, 0)),
-    ("unpack_one", |state| unpack(state, Some(1), state.opt_integer(2, 0)?)),
-    ("unpack_limit", |state| unpack(state, Some(state.check_integer(2)?), state.opt_integer(3, 0)?)),
+    ("unpack", |state| unpack(state, 0, 0)),
+    ("unpack_one", |state| unpack(state, 1, state.opt_integer(2, 0)?)),
+    ("unpack_limit", |state| unpack(state, state.check_integer(2)?, state.opt_integer(3, 0)?)),
 ];
 
 /// Maximum depth when packing. As in Redis, deeper tables become nil, so cycles are allowed.
@@ -92,16 +92,13 @@ fn write_number(value: f64, out: &mut Vec<u8>) {
     }
 }
 
-/// Unpacks MessagePack data. Returns all values or, if a limit is given, the next offset followed by up to
+/// Unpacks MessagePack data. Returns all values or, if `limit` is not 0, the next offset followed by up to
 /// `limit` values.
-fn unpack(state: &mut State, limit: Option<i64>, offset: i64) -> Result<u32> {
+fn unpack(state: &mut State, limit: i64, offset: i64) -> Result<u32> {
     let packed = state.check_string(1)?;
     heap::reserve(state, packed.len())?;
-    let (Ok(offset), Ok(most)) = (usize::try_from(offset), usize::try_from(limit.unwrap_or(0))) else {
-        return fail(format!(
-            "Invalid request to unpack with offset of {offset} and limit of {}.",
-            limit.unwrap_or(0)
-        ));
+    let (Ok(offset), Ok(most)) = (usize::try_from(offset), usize::try_from(limit)) else {
+        return fail(format!("Invalid request to unpack with offset of {offset} and limit of {limit}."));
     };
     let Some(mut rest) = packed.get(offset..) else {
         return fail(format!("Start offset {offset} greater than input length {}.", packed.len()));

@@ -1,5 +1,6 @@
 //! `struct`: packs and unpacks C structs (Redis Lua API reference, the struct library).
 
+use super::format::take_while;
 use crate::heap;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
 
@@ -73,9 +74,7 @@ impl Format<'_> {
     }
 
     fn parse_count(&mut self, default: usize) -> Result<usize> {
-        let (digits, rest) =
-            self.rest.split_at(self.rest.iter().take_while(|byte| byte.is_ascii_digit()).count());
-        self.rest = rest;
+        let digits = take_while(&mut self.rest, u8::is_ascii_digit);
         match String::from_utf8_lossy(digits).parse::<i32>() {
             _ if digits.is_empty() => Ok(default),
             Ok(count) => Ok(count as usize),

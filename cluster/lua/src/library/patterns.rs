@@ -108,12 +108,8 @@ impl Matcher<'_> {
                     }
                     let (set, rest) = split_class(rest)?;
                     let before = at.checked_sub(1).map_or(0, |before| self.subject[before]);
-                    (
-                        (!matches_class(set, before)
-                            && matches_class(set, ahead.first().copied().unwrap_or(0)))
-                        .then_some(0),
-                        rest,
-                    )
+                    let after = ahead.first().copied().unwrap_or(0);
+                    ((!matches_class(set, before) && matches_class(set, after)).then_some(0), rest)
                 }
                 [b'%', digit @ b'0'..=b'9', rest @ ..] => {
                     let index = usize::from(digit.wrapping_sub(b'1'));

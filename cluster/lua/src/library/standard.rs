@@ -17,7 +17,7 @@ pub(super) const BASE: Functions = &[
     ("collectgarbage", collect_garbage),
     ("error", error),
     ("load", load),
-    ("loadstring", load_string),
+    ("loadstring", |state| state.check_string(1).and_then(|source| load_source(state, &source))),
     ("next", |state| call_unproxied(state, base::lua_next)),
     ("pcall", protected_call),
     ("rawget", |state| call_unproxied(state, base::lua_rawget)),
@@ -136,11 +136,6 @@ fn collect_garbage(state: &mut State) -> Result<u32> {
         _ => return Err(state.arg_error(1, "invalid option")),
     };
     state.return_value(result)
-}
-
-fn load_string(state: &mut State) -> Result<u32> {
-    let source = state.check_string(1)?;
-    load_source(state, &source)
 }
 
 fn load(state: &mut State) -> Result<u32> {
