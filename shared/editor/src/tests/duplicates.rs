@@ -55,6 +55,28 @@ fn two_users_can_remove_the_same_duplicates_concurrently() {
 }
 
 #[test]
+fn reference_keeps_its_record_when_an_offline_user_edits_the_list() {
+    let typed = |at, text| json!({"do": "type", "at": at, "text": text});
+    for (offline, range, merged) in [
+        (remove(&[]), "A3:D4", "b|2||=$B$3|c|3||"),
+        (typed("B4", "7"), "A3:D4", "b|7||=$B$3|c|3||"),
+        (typed("D3", "=1+1"), "A3:D4", "b|2||=1+1|c|3||"),
+        (json!({"do": "insert", "axis": "rows", "range": "A1"}), "A4:D5", "b|2||=$B$4|c|3||"),
+        (typed("D4", "=$B$4"), "A3:D4", "b|2||=$B$3|c|3||=$B$3"),
+        (typed("F9", "=B4+$B$4"), "F9", "=B3+$B$3"),
+        (typed("B3", "9"), "A3:B5", "b|2|c|3||9"),
+    ] {
+        let mut ana = Fixture::with_rows("What\tPrice\na\t1\na\t1\t\t=$B$4\nb\t2\nc\t3");
+        let mut ben = ana.replica();
+        let edits = [ben.run(offline.clone()), ana.run(remove(&[]))];
+        for (user, edit) in [&mut ana, &mut ben].into_iter().zip(edits) {
+            edit.unwrap().edit.updates.iter().for_each(|it| _ = user.document.apply(&[it]));
+            assert_eq!(user.inputs(range), merged, "{offline}");
+        }
+    }
+}
+
+#[test]
 fn rows_grouped_by_merged_cells_are_rejected() {
     let mut fixture = Fixture::with_rows("Region\tItem\nNorth\tCake\n\tTea\nSouth\tCake\n\tTea");
     fixture.run_all(["A2:A3", "A4:A5"].map(|range| json!({"do": "merge", "range": range})));

@@ -25,7 +25,7 @@ pub struct ChartOptions {
     pub secondary_axis: ChartAxis,
     /// Whether each point is labeled with its value.
     pub data_labels: Option<bool>,
-    /// Whether blank cells are plotted as zero instead of leaving a gap.
+    /// If true, blank cells are plotted as zero. Otherwise, they leave a gap.
     #[ts(optional = nullable)]
     pub blanks_as_zero: Option<bool>,
     /// Colors by zero-based series (`"1"`) or series and point (`"0:3"`). Each is `#rrggbb`, `none` for no
