@@ -15,8 +15,8 @@ from measure import started
 
 
 def plain(text):
-    """Drops what a faithful conversion can change: white space, bullets, highlights and private use characters."""
-    return re.sub(r"[=\s•☐☑☒|\u00ad\u200b\ufffd\ue000-\uf8ff]", "", unicodedata.normalize("NFKC", text))
+    """Drops what a faithful conversion can change: white space, blanks, bullets, highlights, private use characters."""
+    return re.sub(r"[=\s•☐☑☒|_\u00ad\u200b\ufffd\ue000-\uf8ff]", "", unicodedata.normalize("NFKC", text))
 
 
 class Structure:
@@ -48,7 +48,9 @@ class Structure:
             rows = content[3][1] + [row for body in content[4] for row in body[2] + body[3]]
             rows = [[self.text(cell) for cell in row[1]] for row in rows]
             self.found["rows"] += [list(filter(None, map(plain, row))) for row in rows]
-            return self.text(content[1]) + "".join(map("".join, rows))
+            caption = self.text(content[1])
+            self.found["captions"].append(plain(caption))
+            return caption + "".join(map("".join, rows))
         text = "" if kind == "Image" else self.text(content)
         if kind == "Note":
             self.found["lines"] += text.split("\n")
@@ -79,6 +81,9 @@ def differences(markdown, reference, office_text, lost):
         it.isdigit() and line.endswith(it) for it in theirs.found["contents"]))
     everything, flattened = plain("".join(ours.found["lines"])), "cell_blocks" in lost
     for line in map(plain, theirs.found["lines"]):
+        # pandoc turns a table's alt text into a caption.
+        if "descriptions" in lost and line in theirs.found["captions"]:
+            continue
         if not (has(lines, line) or is_contents(line) or "hidden_text" in lost or flattened and line in everything):
             yield "paragraph", line
     for level, text in theirs.found["headings"]:

@@ -103,7 +103,7 @@ impl App {
         };
         self.commit_input();
         self.hidden.clear();
-        self.former_titles.clear();
+        self.former_entries.clear();
         std::mem::take(&mut self.unsaved_bars).values().for_each(WidgetExt::unparent);
         self.close_page();
         self.window.sidebar.show(Vec::new(), None);

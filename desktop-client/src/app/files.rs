@@ -87,6 +87,8 @@ impl App {
             }
             Page::Text(page) => {
                 let mut text = TextExport::new(&title, page.model().source());
+                let entry = self.entry(&handle.document);
+                text.line_endings = entry.map(|it| it.facts.line_endings).unwrap_or_default();
                 text.url = self.server.document_url(&handle.document);
                 text.threads = self.window.comments.located_threads();
                 let export = if is_printed { text_files::print } else { text_files::save };

@@ -32,8 +32,8 @@ use crate::session::startup_cache::{LastDocument, StartupCache};
 use crate::session::status::ConnectionStatus;
 use crate::session::url::PageAddress;
 use crate::session::{
-    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, EventBatch, ListFilter, SendError,
-    ServerAddress, SessionHandle,
+    Collaborator, DirectoryError, DirectoryRequest, DocumentEntry, DocumentEvents, EventBatch, ListFilter,
+    SendError, ServerAddress, SessionHandle,
 };
 use crate::ui::dialogs;
 
@@ -111,8 +111,8 @@ pub struct App {
     hidden: Vec<OpenDocument>,
     /// The warnings about hidden documents whose edits cannot be saved.
     unsaved_bars: BTreeMap<DocumentId, gtk::Box>,
-    /// The last known titles of documents that are no longer in the document list.
-    former_titles: BTreeMap<DocumentId, String>,
+    /// The last known entries of documents that are no longer in the document list.
+    former_entries: BTreeMap<DocumentId, DocumentEntry>,
     /// The welcome screen, which replaces the window's content until the app has a server to connect to.
     welcome: Option<WelcomePage>,
     memory: StartupCache,
@@ -231,7 +231,7 @@ impl Component for App {
             open: None,
             hidden: Vec::new(),
             unsaved_bars: BTreeMap::new(),
-            former_titles: BTreeMap::new(),
+            former_entries: BTreeMap::new(),
             welcome: None,
             reachable: true,
             deleting: None,
@@ -365,7 +365,7 @@ impl App {
         // A hidden page may still hold edits that the session was too busy to accept.
         self.hidden.iter().for_each(|hidden| hidden.page.emit(PageInput::Retry));
         if let Some(answer) = &directory {
-            self.former_titles.extend(self.memory.list().iter().map(|it| (it.id.clone(), it.title.clone())));
+            self.former_entries.extend(self.memory.list().iter().map(|it| (it.id.clone(), it.clone())));
             self.update_welcome(answer.as_ref().err(), sender);
         }
         let is_answered = directory.is_some();
@@ -523,9 +523,12 @@ impl App {
         sent.unwrap_or_else(|error| self.window.toast(&error.to_string()));
     }
 
+    fn entry(&self, id: &DocumentId) -> Option<DocumentEntry> {
+        self.window.sidebar.entry(id).or_else(|| self.former_entries.get(id).cloned())
+    }
+
     fn title(&self, id: &DocumentId) -> String {
-        let listed = self.window.sidebar.entry(id).map(|entry| entry.title);
-        listed.or_else(|| self.former_titles.get(id).cloned()).unwrap_or_else(|| id.to_string())
+        self.entry(id).map_or_else(|| id.to_string(), |entry| entry.title)
     }
 
     fn show_title(&self) {

@@ -331,6 +331,7 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
         ("folder", meta.folder.clone()),
         ("former_paths", meta.former_paths.clone()),
+        ("line_endings", meta.line_endings.clone()),
         ("changed_by", meta.changed_by.clone()),
         ("charged_to", meta.charged_to.clone()),
         ("shared_folders", meta.shared_folders.join(" ")),

@@ -56,6 +56,11 @@ impl Element {
             .collect()
     }
 
+    /// Returns true if a descendant has one of these names.
+    pub(super) fn contains(&self, names: &[&str]) -> bool {
+        self.children.iter().any(|child| names.contains(&child.name()) || child.contains(names))
+    }
+
     /// Returns the concatenated text of these elements.
     pub(super) fn joined_text(&self, name: &str) -> String {
         self.find_all(name).into_iter().map(|element| &*element.text).collect()

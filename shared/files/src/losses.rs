@@ -120,6 +120,20 @@ pub enum LossKind {
     TextColors,
     /// Hidden text.
     HiddenText,
+    /// All-caps formatting. The text keeps the case in which it was typed.
+    Capitals,
+    /// Borders and emphasis marks on text, and lines through cells.
+    Markings,
+    /// The distinction between placeholders and entered text in a form.
+    Placeholders,
+    /// Alt text of tables, and tooltips of links.
+    Descriptions,
+    /// Fields, such as dates, whose result is not stored in the file.
+    Fields,
+    /// Images, equations and meaningful formatting in comments.
+    CommentDetails,
+    /// Details of a text file that prevent it from being exported byte for byte.
+    ExactSource,
     /// The properties in a document's front matter.
     Properties,
     /// Characters of symbol fonts with no known equivalent.
@@ -128,6 +142,8 @@ pub enum LossKind {
     Numbering,
     /// Headings and tables inside table cells. Their text is kept.
     CellBlocks,
+    /// The rows and columns of tables that were taken for page layout.
+    LayoutTables,
     /// Cropping that could not be applied to an image.
     Cropping,
     /// Page headers and footers.
@@ -263,10 +279,20 @@ impl LossKind {
             LossKind::TextLooks => uncounted(msgid("fonts, colors, and alignment")),
             LossKind::TextColors => uncounted(msgid("text and cell colors")),
             LossKind::HiddenText => uncounted(msgid("hidden text")),
+            LossKind::Capitals => uncounted(msgid("all-caps formatting")),
+            LossKind::Markings => {
+                uncounted(msgid("boxes around text, emphasis marks, and lines through cells"))
+            }
+            LossKind::Placeholders => uncounted(msgid("form placeholders (shown as ordinary text)")),
+            LossKind::Descriptions => uncounted(msgid("table alt text and link tooltips")),
+            LossKind::Fields => uncounted(msgid("automatic fields with no saved value")),
+            LossKind::CommentDetails => uncounted(msgid("images and formatting in comments")),
+            LossKind::ExactSource => uncounted(msgid("the original encoding, line endings, or image URLs")),
             LossKind::Properties => uncounted(msgid("properties (front matter)")),
             LossKind::Symbols => uncounted(msgid("some symbols (shown as �)")),
             LossKind::Numbering => uncounted(msgid("some automatic numbering")),
             LossKind::CellBlocks => uncounted(msgid("headings and tables in cells (text is kept)")),
+            LossKind::LayoutTables => uncounted(msgid("table layout (cells became paragraphs)")),
             LossKind::Cropping => uncounted(msgid("cropping (the whole image is shown)")),
             LossKind::Headers => uncounted(msgid("headers and footers")),
             LossKind::Comments => msgid_plural("{count} comment", "{count} comments"),

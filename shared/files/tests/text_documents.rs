@@ -205,7 +205,23 @@ fn imports_archive_with_folders_and_images() {
     let notes: Vec<_> =
         read.notes.iter().map(|it| (&*it.folder, &*it.title, &*it.text, it.pictures.len())).collect();
     assert_eq!(notes, [("Notes/2026", "May", &*may, 2), ("Notes", "log.txt", "Größe und Maße", 0)]);
-    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "files": 2 }));
+    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "files": 2, "exact_source": 1 }));
+}
+
+#[test]
+fn text_file_is_exported_byte_for_byte_or_the_import_says_so() {
+    let exact = ["a\r\n\r\nb", "\u{feff}a\n", "\u{feff}a\r\nb\nc\r\n", "a\nb\r\n", ""];
+    for file in exact.into_iter().chain(["a\rb", &"a\r\nb\n".repeat(40)]) {
+        for name in ["a.md", "a.txt"] {
+            let read = read_documents(file.as_bytes(), name).unwrap();
+            let note = &read.notes[0];
+            assert!(!note.text.contains(['\r', '\u{feff}']));
+            let mut export = TextExport::new(&note.title, &note.text);
+            export.line_endings.clone_from(&note.line_endings);
+            let is_same = export.export(Format::Bundle).unwrap().bytes == file.as_bytes();
+            assert_eq!([is_same, read.losses.is_empty()], [exact.contains(&file); 2], "{file:?}");
+        }
+    }
 }
 
 #[test]

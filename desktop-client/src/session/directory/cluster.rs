@@ -123,7 +123,7 @@ async fn with_timeout<T>(
     }
 }
 
-fn entry(meta: Meta) -> DocumentEntry {
-    let facts = super::DocumentDetails { modified: meta.modified, ..super::DocumentDetails::default() };
-    DocumentEntry { id: meta.id, kind: meta.kind, title: meta.title, facts }
+fn entry(Meta { id, kind, title, modified, line_endings, .. }: Meta) -> DocumentEntry {
+    let facts = super::DocumentDetails { modified, line_endings, ..super::DocumentDetails::default() };
+    DocumentEntry { id, kind, title, facts }
 }

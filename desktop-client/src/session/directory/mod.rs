@@ -46,6 +46,8 @@ pub struct DocumentDetails {
     pub folder: String,
     /// The name of the user who last edited the document. May be empty.
     pub changed_by: String,
+    /// An opaque record of the imported file's line endings and byte order mark.
+    pub line_endings: String,
     /// True if the user has starred the document.
     pub starred: bool,
     /// A snippet of the text around a search match.

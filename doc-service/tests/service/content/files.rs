@@ -8,7 +8,7 @@ use std::process::Command;
 use rustidocs_calc::Program;
 use rustidocs_files::{FileError, ImportOptions, process};
 use rustidocs_runtime::fs;
-use rustidocs_runtime::testing::{Service, TestDir, binary, npm, office, wait};
+use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, npm, office, wait};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 
@@ -82,6 +82,21 @@ fn comments_and_suggestions_round_trip_through_docx() {
     );
     send("b", json!({ "do": "accept", "thread": on("100")["id"] }));
     assert_eq!(get("b?format=text"), "Zoë pays **900** today.\n".as_bytes());
+}
+
+#[test]
+fn line_endings_survive_editing_the_trash_and_copying() {
+    let objects = TestDir::new("objects");
+    let options = ["--objects", objects.path().to_str().unwrap()];
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &options);
+    let send = |method, path, body| request(&stage.service, method, path, body);
+    import(&stage.service, "name=a.md&id=a", "\u{feff}one\r\n".as_bytes());
+    send("POST", "/documents/a/edits", Some(json!([{ "do": "append", "text": "two\n" }])));
+    send("DELETE", "/documents/a", None);
+    send("POST", "/trash/a/restore", None);
+    let copy = send("POST", "/copies/a", Some(json!({}))).json();
+    let path = format!("/documents/{}?format=bundle", copy["id"].as_str().unwrap());
+    assert_eq!(exchange(&stage.service, "GET", &path, b"").2, "\u{feff}one\r\ntwo\r\n".as_bytes());
 }
 
 #[test]

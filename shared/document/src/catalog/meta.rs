@@ -39,6 +39,9 @@ pub struct Meta {
     /// Opaque hashes of the document's earlier folders and titles, which keep links to it working.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub former_paths: String,
+    /// An opaque record of the imported file's line endings and byte order mark.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub line_endings: String,
     /// Name of the last user to edit the document, if known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub changed_by: String,
@@ -104,6 +107,7 @@ impl Meta {
             keep_deleted: false,
             folder: String::new(),
             former_paths: String::new(),
+            line_endings: String::new(),
             changed_by: String::new(),
             sharing: Sharing::open(),
             charged_to: String::new(),
@@ -157,6 +161,7 @@ impl MetaLookup {
                 "keep_deleted" => meta.keep_deleted = value == "1",
                 "folder" => meta.folder = value.to_owned(),
                 "former_paths" => meta.former_paths = value.to_owned(),
+                "line_endings" => meta.line_endings = value.to_owned(),
                 "changed_by" => meta.changed_by = value.to_owned(),
                 // An unparsable value grants no access.
                 "sharing" => meta.sharing = serde_json::from_str(value).unwrap_or_default(),

@@ -143,6 +143,9 @@ pub struct TrashedDocument {
     /// Opaque hashes of its earlier folders and titles.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub former_paths: String,
+    /// An opaque record of the imported file's line endings and byte order mark.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub line_endings: String,
     /// The document's owner and the users who had access to it.
     #[serde(default = "Sharing::open")]
     pub sharing: Sharing,

@@ -24,6 +24,7 @@
 //!
 //! - `notes`: the documents in a file or archive, with their images.
 //! - `docx`: reads and writes Word's format. `from_html`: converts HTML to Markdown.
+//! - `line_endings`: records a text file's line endings, and restores them on export.
 //! - `marks`: tracks the positions of comments and suggestions through a conversion.
 //!
 //! Export:
@@ -38,6 +39,7 @@ mod docx;
 mod excerpt;
 pub mod flow;
 mod from_html;
+mod line_endings;
 mod marks;
 mod notes;
 mod text;

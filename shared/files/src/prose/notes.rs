@@ -17,7 +17,9 @@ use rustidocs_markdown::{
 use serde::{Deserialize, Serialize};
 use shared::limits::FILE_BYTES_MAX;
 
-use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html, scheme};
+use super::{
+    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html, line_endings, scheme,
+};
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
 use crate::import::{COMPOUND, is_binary};
@@ -50,6 +52,8 @@ pub struct Note {
     pub folder: String,
     /// The document's source text.
     pub text: String,
+    /// The file's line endings and byte order mark, for [`TextExport`](super::TextExport).
+    pub line_endings: String,
     /// Maps the name of each image and attachment to its key in [`Notes::pictures`].
     pub pictures: BTreeMap<String, String>,
     /// The document's comments and suggestions.
@@ -188,7 +192,7 @@ impl<'f> Reader<'f> {
     fn add_note(&mut self, file: &[u8], path: &str) -> Result<&mut Note, FileError> {
         let (name, folder) = (path.rsplit('/').next().unwrap_or(path), folder_of(path));
         let (stem, ending) = split_extension(name);
-        let (note, title) = match ending.as_str() {
+        let (mut note, title) = match ending.as_str() {
             _ if file.starts_with(COMPOUND) => return Err(FileError::LockedOrOld),
             "docx" => {
                 let note = docx::read(file, &mut self.read)?;
@@ -204,6 +208,12 @@ impl<'f> Reader<'f> {
             _ => (Note { text: decode_text(file), ..Note::default() }, name),
         };
         self.count_bytes(note.text.len())?;
+        if !matches!(&*ending, "docx" | "html" | "htm") {
+            note.line_endings = line_endings::detect(file);
+            if line_endings::restore(&note.text, &note.line_endings).as_bytes() != file {
+                self.read.record_loss(LossKind::ExactSource, name);
+            }
+        }
         let title = if title.trim().is_empty() { name } else { title }.replace(char::is_control, " ");
         Ok(self.read.notes.push_mut(Note { title, ..note }))
     }

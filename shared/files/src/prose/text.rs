@@ -15,7 +15,7 @@ use super::flow::Flow;
 use super::tokens::{ParsedMarkdown, text_until_end};
 use super::{
     CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, content_too_large, docx, escape_markup,
-    to_html, zip,
+    line_endings, to_html, zip,
 };
 use crate::FileError;
 use crate::Format;
@@ -44,6 +44,8 @@ pub struct TextExport {
     pub threads: Vec<Thread>,
     /// The document's URL in the web app, through which its links to documents and attachments are opened.
     pub url: Option<String>,
+    /// The line endings of the file that the document was imported from. Only [`Format::Bundle`] uses them.
+    pub line_endings: String,
     /// Attachments by name.
     attachments: BTreeMap<String, Vec<u8>>,
     /// Distinct images, by the URL of their hash name.
@@ -196,9 +198,10 @@ impl TextExport {
         } else {
             self.source.clone()
         };
+        let bytes = line_endings::restore(&source, &self.line_endings).into_bytes();
         if !is_markdown(&self.title) {
             let (name, content_type) = (self.title.replace(['/', '\\'], "-"), "text/plain; charset=utf-8");
-            return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
+            return Ok(TextFile { bytes, name, content_type, losses });
         }
         let name = self.file_name("md");
         let mut files = BTreeMap::new();
@@ -210,12 +213,12 @@ impl TextExport {
         }
         if files.is_empty() {
             let content_type = Format::Markdown.content_type();
-            return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
+            return Ok(TextFile { bytes, name, content_type, losses });
         }
         // The note is nested deeply enough for paths such as `../a.png` to stay inside the archive.
         let depth = files.keys().map(|it| it.matches("../").count()).max().unwrap_or(0);
         let folder = "notes/".repeat(depth.min(NESTING_MAX));
-        files.insert(name, source.as_bytes());
+        files.insert(name, &bytes);
         let files = files.iter().map(|(path, bytes)| (resolve_path(&folder, &format!("./{path}")), *bytes));
         let bytes = zip(files.collect::<BTreeMap<_, _>>())?;
         Ok(TextFile { bytes, name: self.file_name("zip"), content_type: "application/zip", losses })

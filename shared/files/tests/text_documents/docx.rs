@@ -23,6 +23,7 @@ fn import_with_image(body: &str, definitions: &str, image: Vec<u8>) -> Notes {
     let parts = [
         ("_rels/.rels", link("officeDocument", "d.xml")),
         ("_rels/d.xml.rels", related + &link("image", "p.png") + &link("hyperlink", "https://a.example/")),
+        ("_rels/more.xml.rels", link("hyperlink", "https://a.example/")),
         ("d.xml", format!("<body>{body}</body>")),
         ("more.xml", format!("<style styleId='H'><name val='heading 1'/></style>{definitions}")),
     ];
@@ -299,11 +300,81 @@ fn concealed_text_and_renumbered_notes_are_reported() {
         ("<rPr><highlight val='black'/></rPr><t>b</t>", "a\n", "hidden_text"),
         ("<rPr><highlight val='red'/></rPr><t>b</t>", "a ==b==\n", "text_colors"),
         ("<rPr><color val='FFFFFF'/></rPr><t>b</t>", "a b\n", "text_colors"),
+        ("<rPr><shd fill='C6EFCE'/></rPr><t>b</t>", "a ==b==\n", "text_colors"),
+        ("<rPr><color val='000000'/><shd fill='000000'/></rPr><t>b</t>", "a\n", "hidden_text"),
+        ("<rPr><vanish/></rPr><pict><txbxContent><p>«b»</p></txbxContent></pict>", "a\n", "hidden_text"),
+        ("<rPr><caps/></rPr><t>b</t>", "a b\n", "capitals"),
+        ("<rPr><bdr val='single'/></rPr><t>b</t>", "a b\n", "markings"),
         ("<endnoteReference id='1'/><footnoteReference id='1'/>", "a [^1][^2]\n", "numbering"),
     ] {
         let read = import(&format!("<p>«a »<r>{run}</r></p>"), "");
         assert_eq!((&*read.notes[0].text, codes(&read.losses)), (markdown, json!({ code: 1 })));
     }
+}
+
+#[test]
+fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
+    let (a, cell) = ("<p>«Cost»</p>", |fill| format!("<tcPr><shd fill='{fill}'/></tcPr><p>«b»</p>"));
+    let described = |text| table(&[[a, a]]).replace("<tbl>", &format!("<tbl><tblCaption val='{text}'/>"));
+    let (red, green) = (&cell("FFC7CE"), &cell("C6EFCE"));
+    for (body, code) in [
+        (described("Prices in May"), "descriptions"),
+        (described("Cost"), ""),
+        (table(&[[a, a], [a, red], [a, green]]), "text_colors"),
+        (table(&[[red, red], [green, green], [a, a]]), ""),
+        (a.to_owned() + &table(&[[a, a], [&p(HEADING, "b"), a]]), "layout_tables"),
+        (format!("<sdt><sdtPr><showingPlcHdr/></sdtPr>{a}</sdt>"), "placeholders"),
+        (format!("<p>«Cost»{}</p>", field("", "DATE", "")), "fields"),
+        ("<p>«Cost»<fldSimple instr='SEQ Table'/></p>".into(), "numbering"),
+        (format!("{a}<sectPr><lnNumType countBy='1'/></sectPr>"), "numbering"),
+        ("<p>«Cost»<subDoc id='x'/></p>".into(), "objects"),
+    ] {
+        let places = if code.is_empty() { json!({}) } else { json!({ code: ["Cost"] }) };
+        assert_eq!(json!(import(&body, "").places), places, "{body}");
+    }
+}
+
+#[test]
+fn blanks_gaps_and_fields_read_as_they_do_in_word() {
+    let greeting = field("", "MERGEFIELD g", "«F»") + "<r><fldChar fldCharType='separate'/></r>«Ms»";
+    for (content, markdown) in [
+        ("«Pay»<r><rPr><u val='single'/></rPr><tab/></r>«EUR»", r"Pay \_\_\_\_ EUR"),
+        ("<pPr><tabs><tab leader='underscore'/></tabs></pPr>«Name»<r><tab/></r>", r"Name \_\_\_\_"),
+        ("<pPr><pBdr><bottom val='single'/></pBdr></pPr>", "---"),
+        ("«2   300»", "2\u{2003}300"),
+        ("<oMath>«x=2»<r><br/></r>«3y»</oMath>", r"$x=2\qquad 3y$"),
+        ("«http://a.example ==x==»", r"http://a.example =\=x=\="),
+        (&field("", "IF", &greeting), "Ms"),
+        (&field("", "TOC", ""), "[TOC]"),
+        (&field("", r"REF b \h", "«above»"), "[above](#plan)"),
+    ] {
+        let body = format!("<p><pPr>{HEADING}</pPr><bookmarkStart name='b'/>«Plan»</p><p>{content}</p>");
+        assert_imports(&body, "", &format!("# Plan\n\n{markdown}"));
+    }
+}
+
+#[test]
+fn comments_keep_their_symbols_and_links() {
+    let comment = "<comment id='1'><p>«2»<r><noBreakHyphen/></r>«3 »<r><rPr><rFonts ascii='Symbol'/><strike/></rPr>\
+        <t>W</t></r><hyperlink id='hyperlink'>« here»</hyperlink></p></comment>";
+    let read = import("<p>«a»</p>", comment);
+    assert_eq!(read.notes[0].threads[0].comments[0].text, "2\u{2011}3 Ω here (https://a.example/)");
+    assert_eq!(codes(&read.losses), json!({ "comment_details": 1 }));
+}
+
+#[test]
+fn cropped_photo_is_turned_upright() {
+    use image::ImageEncoder;
+    // Exif orientation 6 means that the image is displayed after a clockwise quarter turn.
+    let exif = b"MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
+    let mut file = Vec::new();
+    let mut encoder = image::codecs::jpeg::JpegEncoder::new(&mut file);
+    encoder.set_exif_metadata(exif.to_vec()).unwrap();
+    encoder.write_image(&[0; 64 * 16], 64, 16, image::ExtendedColorType::L8).unwrap();
+    let body = "<p><r><pict><imagedata id='image' cropleft='.5' croptop='.5'/></pict></r></p>";
+    let read = import_with_image(body, "", file);
+    let upright = image::load_from_memory(read.pictures.values().next().unwrap()).unwrap();
+    assert_eq!((upright.width(), upright.height()), (8, 32));
 }
 
 #[test]

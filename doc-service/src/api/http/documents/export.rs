@@ -169,6 +169,7 @@ async fn render(
     // Concurrent exports with all their images could exhaust memory.
     let _place = service.files.acquire(claims.holder()).await;
     let mut text = TextExport::new(&meta.title, source);
+    text.line_endings.clone_from(&meta.line_endings);
     if format == Format::Docx && is_current {
         let comments = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
         text.threads = comments.list(None, (None, None), true).await?.threads.unwrap_or_default();

@@ -79,7 +79,7 @@ pub async fn copy(
 ) -> HttpResult<(StatusCode, Json<Meta>)> {
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     let (original, Json(new)) = (service.info(&id).await?, body?);
-    let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
+    let Meta { kind, title, workspace, folder, keep_deleted, line_endings, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
     let inherits = new.folder.is_some() || !original.shared_folders.is_empty();
@@ -92,8 +92,8 @@ pub async fn copy(
         keep_deleted,
         ..Default::default()
     };
-    let mut meta =
-        Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
+    let sharing = service.auth.initial_sharing(&claims).await?;
+    let mut meta = Meta { sharing, line_endings, ..Catalog::build_meta(new)? };
     if inherits {
         meta = service.in_folder(&claims, meta, &folder).await?;
     }

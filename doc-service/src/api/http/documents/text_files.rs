@@ -161,7 +161,7 @@ pub(crate) async fn create(
         ));
     }
     let (sharing, mut metas) = (service.auth.initial_sharing(claims).await?, Vec::new());
-    for Note { title, folder, .. } in &read.notes {
+    for Note { title, folder, line_endings, .. } in &read.notes {
         let new = NewDocument {
             kind: DocumentKind::Text.as_str().to_owned(),
             id: wanted.id.clone(),
@@ -170,7 +170,8 @@ pub(crate) async fn create(
             folder: Some(folder.clone()),
             ..NewDocument::default()
         };
-        metas.push(Meta { sharing: sharing.clone(), ..Catalog::build_meta(new)? });
+        let (sharing, line_endings) = (sharing.clone(), line_endings.clone());
+        metas.push(Meta { sharing, line_endings, ..Catalog::build_meta(new)? });
     }
     // A text is stored twice, as the state and as the readable snapshot.
     let texts = read.notes.iter().map(|note| 2 * note.text.len() + image_bytes(note, &read));

@@ -97,3 +97,18 @@ fn crop(file: &[u8], ([left, top, right, bottom], turn): Transform) -> Option<Ve
     }
     (out.len() <= PICTURE_BYTES_MAX).then_some(out)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_earlier_crops_are_repeated_after_the_time_limit() {
+        let (mut file, mut cropper) = (Vec::new(), Cropper::default());
+        DynamicImage::new_luma8(8, 8).write_to(Cursor::new(&mut file), ImageFormat::Png).unwrap();
+        let [first, second] = [25_000, 50_000].map(|left| ([left, 0, 0, 0], Turn::default()));
+        let cropped = cropper.crop(&file, first).unwrap();
+        cropper.spent = TIME_MAX;
+        assert_eq!([first, second].map(|it| cropper.crop(&file, it)), [Some(cropped), None]);
+    }
+}

@@ -2,9 +2,9 @@
 
 use rustidocs_markdown::{DocumentImage, Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
 
-use super::read::{PAGE_END, Reader};
-use super::styles::{ParagraphRole, is_color, is_on};
-use super::{crop, math, review, symbols};
+use super::read::{PAGE_END, Reader, is_blank};
+use super::styles::{ParagraphRole, fill, is_color, is_on, is_tint};
+use super::{crop, math, symbols};
 use crate::element::Element;
 use crate::losses::LossKind;
 use crate::prose::escape_markup;
@@ -13,6 +13,17 @@ use crate::prose::marks::is_mark;
 
 /// English Metric Units per CSS pixel.
 const EMU_PER_PIXEL: f64 = 9525.0;
+
+/// Stands for a line to write or sign on.
+const BLANK: &str = " ____ ";
+
+/// A field, such as a cross-reference or a date (ECMA-376, part 1, section 17.16).
+#[derive(Default)]
+pub(super) struct Field {
+    pub(super) code: String,
+    is_code_complete: bool,
+    has_result: bool,
+}
 
 impl Reader<'_> {
     /// Converts a paragraph or an element inside it.
@@ -25,6 +36,9 @@ impl Reader<'_> {
         let content = match element.name() {
             "pPr" | "sdtPr" | "sdtEndPr" | "Fallback" => return String::new(),
             "r" => return self.run(element, paragraph, role),
+            "fldSimple" if element.children.is_empty() => {
+                missing_result(&element.attribute("instr").unwrap_or_default())
+            }
             "oMath" => equation(element, "$"),
             "oMathPara" => {
                 element.find_all("oMath").iter().map(|it| equation(it, "$$")).collect::<Vec<_>>().join("<br>")
@@ -33,8 +47,13 @@ impl Reader<'_> {
             _ => {
                 let mut html = self.review.mark(element);
                 html.extend(element.children.iter().map(|child| self.inline(child, paragraph, role)));
-                if element.name() == "p" && role == ParagraphRole::Body && has_tabbed_numbers(element) {
-                    html = html.replace('\t', "\u{2003}");
+                if element.name() == "p" && role != ParagraphRole::Code {
+                    let stops = self.styles.property(paragraph, "tabs").map_or(&[][..], |it| &it.children);
+                    if stops.iter().any(|it| it.has("leader", "underscore")) {
+                        html = html.replace('\t', BLANK);
+                    } else if has_tabbed_numbers(element) {
+                        html = html.replace("   ", "\t").replace('\t', "\u{2003}");
+                    }
                 }
                 if element.name() != "hyperlink" {
                     return field_link(&element.attribute("instr").unwrap_or_default(), html);
@@ -54,20 +73,36 @@ impl Reader<'_> {
             self.styles.chain(run).chain(inherited).filter_map(|it| it.child("rPr")).collect();
         let property = |name: &str| groups.iter().find_map(|it| it.child(name));
         let has = |name: &str| property(name).is_some_and(is_on);
-        let font = groups.iter().find_map(|it| it.child("rFonts")?.attribute("ascii")).unwrap_or_default();
+        let is_underlined = property("u").is_some_and(|it| it.attribute("val").is_some() && is_on(it));
+        let font = groups.iter().find_map(|it| symbols::font(it)).unwrap_or_default();
         let text: String = run.children.iter().filter(|it| it.name() == "t").map(|it| &*it.text).collect();
         if self.styles.names(run).any(|name| name == "tex") {
             return raw_markdown(&(text + &run.joined_text("delText")));
         }
+        let boxes = self.boxes.len();
         let mut html: String =
             run.children.iter().filter_map(|child| self.run_content(child, &font)).collect();
+        if text.trim().is_empty() && (text.len() > 2 || html == "\t") && is_underlined {
+            html = BLANK.to_owned();
+        }
+        self.fields.iter_mut().for_each(|field| field.has_result |= !html.is_empty());
+        // The result of a field inside another field's code is not displayed.
+        if self.fields.iter().rev().skip(1).any(|field| !field.is_code_complete) {
+            return String::new();
+        }
+        let shading = groups.iter().copied().chain(paragraph.child("pPr")).find_map(fill).unwrap_or_default();
         let [color, highlight] = ["color", "highlight"].map(|name| property(name)?.attribute("val"));
         let is_redacted = matches!(
             (color.as_deref(), highlight.as_deref()),
             (None | Some("auto" | "000000"), Some("black"))
-        );
-        if has("vanish") || is_redacted || html.is_empty() {
-            return loss(LossKind::HiddenText, !text.trim().is_empty());
+        ) || color.as_ref() == Some(&shading);
+        let vanish = || self.styles.chain(paragraph).find_map(|it| it.child("rPr")?.child("vanish"));
+        if property("vanish").or_else(vanish).is_some_and(is_on) || is_redacted {
+            html.extend(self.boxes.drain(boxes..));
+            return loss(LossKind::HiddenText, !is_blank(&html));
+        }
+        if html.is_empty() {
+            return html;
         }
         // Text can also be raised or lowered by a number of half points. Small shifts only align it.
         let shift = property("position").and_then(|it| it.attribute("val")?.parse::<f64>().ok());
@@ -76,12 +111,13 @@ impl Reader<'_> {
             (is_shifted || property("vertAlign").is_some_and(|it| it.has("val", value)))
                 && !html.contains("<span")
         };
-        let is_shaded = property("shd").and_then(|it| it.attribute("fill")).is_some_and(is_color);
+        let is_shaded = is_tint(&shading)
+            && (self.is_on_page && role == ParagraphRole::Body || property("shd").is_some());
         let is_highlighted = property("highlight").is_some_and(|it| is_on(it) && !it.has("val", "white"));
         let tags = [
             (has("b"), "b"),
             (has("i"), "i"),
-            (property("u").is_some_and(|it| it.attribute("val").is_some() && is_on(it)), "u"),
+            (is_underlined && html != BLANK, "u"),
             (has("strike") || has("dstrike"), "s"),
             (is_highlighted || is_shaded, "mark"),
             (height("superscript", 1.0), "sup"),
@@ -91,51 +127,44 @@ impl Reader<'_> {
         // The color of a style is a design choice, but text that was colored by hand may mean something.
         let is_colored = run.child("rPr").and_then(|it| it.setting("color")).is_some_and(is_color)
             || is_highlighted && highlight.as_deref() != Some("yellow")
+            || is_shaded && !shading.starts_with("FFF")
             || self.is_on_page && color.is_some_and(|it| it.eq_ignore_ascii_case("ffffff"));
         html +=
             &loss(LossKind::TextColors, is_colored && role == ParagraphRole::Body && !text.trim().is_empty());
+        html += &loss(LossKind::Capitals, has("caps") && text.contains(char::is_lowercase));
         html += &loss(LossKind::Symbols, html.contains(char::REPLACEMENT_CHARACTER));
         for (_, tag) in tags.into_iter().filter(|(is_on, _)| *is_on) {
             html = format!("<{tag}>{html}</{tag}>");
         }
-        self.fields.iter().fold(html, |html, field| field_link(field, html))
+        self.fields.iter().fold(html, |html, field| field_link(&field.code, html))
     }
 
     fn run_content(&mut self, element: &Element, font: &str) -> Option<String> {
         let text =
             |text: &str, font: &str| escape_markup(&symbols::decode(text, font).replace(is_mark, "\u{fffd}"));
         Some(match element.name() {
-            "t" | "delText" => text(&element.text, font),
-            "tab" | "ptab" => "\t".to_owned(),
             "br" if element.has("type", "page") => PAGE_END.to_string(),
             "br" | "cr" => "<br>".to_owned(),
-            "noBreakHyphen" => "\u{2011}".to_owned(),
-            "sym" => {
-                let code = u32::from_str_radix(&element.attribute("char")?, 16).ok()?;
-                text(&char::from_u32(code)?.to_string(), &element.attribute("font").unwrap_or_default())
-            }
+            _ if let Some(characters) = symbols::characters(element, font) => text(&characters, ""),
             "ruby" => {
                 let (base, reading) = (element.child("rubyBase")?, element.child("rt")?);
                 text(&format!("{}({})", base.joined_text("t"), reading.joined_text("t")), font)
             }
             "instrText" | "delInstrText" => {
-                self.fields.last_mut()?.push_str(&element.text);
+                self.fields.last_mut()?.code.push_str(&element.text);
                 return None;
             }
             "fldChar" if element.has("fldCharType", "begin") => {
-                self.fields.push(String::new());
-                text(&form_value(element.child("ffData")?)?, "")
+                let value = element.child("ffData").and_then(form_value);
+                self.fields.push(Field { has_result: value.is_some(), ..Field::default() });
+                text(&value?, "")
             }
-            // The file stores no result for these fields.
             "fldChar" if element.has("fldCharType", "end") => {
-                match self.fields.pop()?.split_whitespace().collect::<Vec<_>>()[..] {
-                    ["MACROBUTTON", _, ref label @ ..] => text(&label.join(" "), font),
-                    ["AUTONUM" | "AUTONUMLGL" | "AUTONUMOUT" | "LISTNUM", ..] => {
-                        loss(LossKind::Numbering, true)
-                    }
-                    ["SYMBOL" | "EQ", ..] => char::REPLACEMENT_CHARACTER.to_string(),
-                    _ => return None,
-                }
+                missing_result(&self.fields.pop().filter(|it| !it.has_result)?.code)
+            }
+            "fldChar" => {
+                self.fields.last_mut()?.is_code_complete = true;
+                return None;
             }
             name @ ("footnoteReference" | "endnoteReference") => {
                 let (key, next) =
@@ -161,6 +190,9 @@ impl Reader<'_> {
 
     fn drawing(&mut self, drawing: &Element) -> String {
         let first = |name, key| drawing.find_all(name).first()?.attribute(key);
+        if first("docPr", "hidden").is_some_and(|it| it == "1" || it == "true") {
+            return loss(LossKind::Shapes, true);
+        }
         let boxes = drawing.find_all("txbxContent");
         for content in &boxes {
             self.boxes = std::mem::take(&mut self.boxes) + &self.blocks(content);
@@ -178,7 +210,8 @@ impl Reader<'_> {
         let width = first("extent", if turn.quarters.is_multiple_of(2) { "cx" } else { "cy" })
             .and_then(|it| Some(number(&it)? / EMU_PER_PIXEL));
         let width = width.or(points.map(|it| it / 0.75)).filter(|_| images.len() == 1);
-        let alt = first("docPr", "descr").unwrap_or_default();
+        let alt =
+            first("docPr", "descr").or(first("docPr", "title")).or(first("shape", "alt")).unwrap_or_default();
         let html = images.iter().map(|it| self.image(it, &alt, width, turn));
         let html = html.map(|it| it.unwrap_or(loss(LossKind::Pictures, true))).collect();
         let target = first("hlinkClick", "id").and_then(|id| self.targets.get(&id));
@@ -209,9 +242,9 @@ impl Reader<'_> {
     }
 }
 
-/// Returns true if only tabs separate two numbers, which an ordinary space would turn into one: `2 300`.
+/// Returns true if only a wide gap separates two numbers, which a single space would turn into one: `2 300`.
 fn has_tabbed_numbers(paragraph: &Element) -> bool {
-    let text = review::plain_text(paragraph);
+    let text = symbols::plain_text(paragraph, &[]).replace("   ", "\t");
     let columns: Vec<_> = text.split('\t').map(str::trim).filter(|it| !it.is_empty()).collect();
     columns.windows(2).any(|it| it[0].ends_with(char::is_numeric) && it[1].starts_with(char::is_numeric))
 }
@@ -236,8 +269,30 @@ fn form_value(field: &Element) -> Option<String> {
     list.find_all("listEntry").get(chosen.unwrap_or(0))?.attribute("val")
 }
 
+/// Returns the HTML for a field whose result is not stored in the file.
+fn missing_result(code: &str) -> String {
+    match code.split_whitespace().collect::<Vec<_>>()[..] {
+        ["MACROBUTTON" | "GOTOBUTTON", _, ref label @ ..] => {
+            escape_markup(&label.join(" ").replace(is_mark, ""))
+        }
+        ["AUTONUM" | "AUTONUMLGL" | "AUTONUMOUT" | "LISTNUM" | "SEQ", ..] => {
+            loss(LossKind::Numbering, !code.contains("\\h"))
+        }
+        ["SYMBOL" | "EQ", ..] => format!("\u{fffd}{}", loss(LossKind::Symbols, true)),
+        ["TOC", ..] if !code.contains("\\c ") => raw_markdown("[TOC]"),
+        // These fields display nothing of their own.
+        [] | ["XE" | "TC" | "TA" | "SET" | "ADDIN" | "PRIVATE" | "IF" | "HYPERLINK" | "FORMTEXT", ..] => {
+            String::new()
+        }
+        _ => loss(LossKind::Fields, true),
+    }
+}
+
 /// Wraps a field's result in a link if the field code is like `HYPERLINK "https://example.org" \l "part"`.
 fn field_link(code: &str, html: String) -> String {
+    if let Some(arguments) = code.trim().strip_prefix("REF ").filter(|it| it.contains("\\h")) {
+        return link(None, arguments.split_whitespace().next(), html);
+    }
     let Some(arguments) = code.trim().strip_prefix("HYPERLINK") else { return html };
     let parts = arguments.split('"').enumerate();
     let words: Vec<_> = parts

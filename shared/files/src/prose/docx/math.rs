@@ -1,6 +1,7 @@
 //! Converts Office Math (ECMA-376, part 1, section 22.1) to TeX. Most symbols stay Unicode characters.
 
 use super::styles::is_on;
+use super::symbols::plain_text;
 use crate::element::Element;
 
 /// Characters, each followed by the name of its TeX command.
@@ -32,7 +33,12 @@ pub(super) fn tex(element: &Element, omitted: [&str; 2]) -> String {
     match name {
         _ if omitted.contains(&name) || name.ends_with("Pr") => String::new(),
         "r" if omitted.iter().any(|it| element.child(it).is_some()) => String::new(),
-        "r" => match (element.joined_text("t") + &element.joined_text("delText"), &*value("scr", "")) {
+        "r" => match (plain_text(element, &[]), &*value("scr", "")) {
+            _ if element.find_all("vanish").into_iter().any(is_on) => String::new(),
+            (text, _) if element.find_all("strike").into_iter().any(is_on) => {
+                format!("\\cancel{{{}}}", escape(&text))
+            }
+            (text, "fraktur") => format!("\\mathfrak{{{}}}", escape(&text)),
             (text, _) if FUNCTIONS.split(' ').any(|it| it == text) => format!("\\{text} "),
             (text, "double-struck") => format!("\\mathbb{{{}}}", escape(&text)),
             (text, "script") => format!("\\mathcal{{{}}}", escape(&text)),
@@ -84,6 +90,7 @@ fn command(table: &'static str, character: &str) -> Option<&'static str> {
 fn escape(text: &str) -> String {
     let escaped = text.matches(|it| !matches!(it, '\u{200b}' | '\u{2061}'..='\u{2063}')).map(|it| match it {
         "{" | "}" | "#" | "$" | "%" | "&" | "_" => format!("\\{it}"),
+        "\n" | "\t" => "\\qquad ".to_owned(),
         _ if it.trim().is_empty() => "\\;".to_owned(),
         _ => command(SYMBOLS, it).map_or(it.to_owned(), |name| format!("\\{name} ")),
     });

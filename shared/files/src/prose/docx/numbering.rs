@@ -34,6 +34,13 @@ pub(super) struct ListItem {
 }
 
 impl ListItem {
+    /// Returns true if the label says more than a plain bullet, as numbers, check marks and words do.
+    pub(super) fn has_meaning(&self) -> bool {
+        !self.is_bullet
+            || self.label.contains(|it| "✓✔✅✗✘✕✖❌×☑☒".contains(it))
+            || self.label.matches(char::is_alphabetic).count() > 1
+    }
+
     /// Returns the item's number, if a Markdown list can display the label.
     pub(super) fn number(&self) -> Option<u16> {
         self.label.strip_suffix(['.', ')']).filter(|it| !it.starts_with(['0', '+']))?.parse().ok()
@@ -90,7 +97,8 @@ impl Counters {
             .chain(paragraph)
             .find_map(|it| left_indent(it).or(left_indent(own).filter(|_| is_numbered(it))));
         let is_bullet = own.setting("numFmt").as_deref() == Some("bullet") && label != " ";
-        let label = symbols::decode(label.trim(), &font);
+        let is_hidden = own.child("rPr").is_some_and(|it| it.is_enabled("vanish"));
+        let label = symbols::decode(if is_hidden { "" } else { label.trim() }, &font).replace('□', "☐");
         Some(ListItem { list, level, indent: indent.unwrap_or(0), label, is_bullet, is_exact })
     }
 }

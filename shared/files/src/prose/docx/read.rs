@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rustidocs_markdown::PAGE_BREAK;
 
 use super::crop::Cropper;
+use super::inline::Field;
 use super::numbering::{Counters, ListItem};
 use super::review::{DELETIONS, INSERTIONS, Review};
 use super::styles::{ParagraphRole, Styles, is_color, is_on, left_indent};
@@ -34,15 +35,15 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
             // Page numbers are not lost, because printing and exporting add them.
             let text = it.joined_text("t");
             let has_words = text.replace("Page", "").replace("of", "").contains(char::is_alphabetic);
-            if has_words || ["blip", "imagedata", "textpath"].iter().any(|name| !it.find_all(name).is_empty())
-            {
+            let has_numbers = text.contains(char::is_numeric) && !it.contains(&["fldChar", "fldSimple"]);
+            if has_words || has_numbers || it.contains(&["blip", "imagedata", "textpath"]) {
                 imported.record_loss(LossKind::Headers, &text);
             }
         })?;
     }
     let mut reader = Reader {
         styles: &Styles::read(&mut package, part("styles"), part("numbering"))?,
-        review: Review::read(&mut package, part("comments"), part("commentsExtended"))?,
+        review: Review::read(&mut package, part("comments"), part("commentsExtended"), imported)?,
         package,
         imported,
         omitted: DELETIONS,
@@ -80,8 +81,8 @@ pub(super) struct Reader<'f> {
     pub(super) notes: BTreeMap<(String, String), usize>,
     /// Whether each remaining section starts a page, last section first.
     sections: Vec<bool>,
-    /// The field codes of the Word fields that are currently open.
-    pub(super) fields: Vec<String>,
+    /// The fields that are currently open, outermost first.
+    pub(super) fields: Vec<Field>,
     /// Text boxes in the current paragraph. They are emitted after the paragraph ends.
     pub(super) boxes: String,
     /// False in cells and text boxes, which can have a background of their own.
@@ -123,6 +124,7 @@ impl Reader<'_> {
                 let html = self.blocks(&tree);
                 // Losses are only counted in one of the two versions.
                 let report = if self.omitted == DELETIONS { &mut *self.imported } else { &mut ignored };
+                super::unsupported::report(&tree, report);
                 texts.insert(number, from_html::convert(&html, report)?.markdown);
             }
         }
@@ -148,7 +150,6 @@ impl Reader<'_> {
             match child.name() {
                 "p" | "oMathPara" => self.paragraph(child, out),
                 "tbl" => out.add(&self.table(child)),
-                "altChunk" => out.add(&loss(LossKind::Objects, true)),
                 name if self.omitted.contains(&name) => out.joined += &self.review.marks_within(child),
                 "sdtPr" | "Fallback" => {}
                 _ => {
@@ -168,9 +169,12 @@ impl Reader<'_> {
     fn paragraph(&mut self, paragraph: &Element, out: &mut Blocks) {
         let (styles, own) = (self.styles, |name| paragraph.child("pPr")?.child(name));
         let mut role = styles.role(paragraph);
-        // A table of contents that was typed or pasted may list things that are not headings.
-        let has_field = |name| (self.fields.concat() + &paragraph.joined_text("instrText")).contains(name);
-        if role == ParagraphRole::Contents && !has_field("TOC") && !has_field("PAGEREF") {
+        // A table of contents that was typed or pasted may list things that are not headings, as do those
+        // with the `\c` or `\a` switch.
+        let codes =
+            String::from_iter(self.fields.iter().map(|it| &*it.code)) + &paragraph.joined_text("instrText");
+        let has = |words: [&str; 2]| words.iter().any(|it| codes.contains(it));
+        if role == ParagraphRole::Contents && (!has(["TOC", "PAGEREF"]) || has(["\\c ", "\\a "])) {
             role = ParagraphRole::Body;
         }
         out.joined += &self.inline(paragraph, paragraph, role);
@@ -195,12 +199,13 @@ impl Reader<'_> {
         if role == ParagraphRole::Code && meaningful.iter().any(|it| html.contains(it)) {
             role = ParagraphRole::Body;
         }
+        let is_marked_code = role == ParagraphRole::Code && html.contains("<mark>");
         let starts_page = styles.property(paragraph, "pageBreakBefore").is_some_and(is_on);
         for (at, words) in html.split(PAGE_END).enumerate() {
             if at > 0 || starts_page {
                 out.add(PAGE_BREAK);
             }
-            let is_numbered = item.as_ref().is_some_and(|it| !it.is_bullet) && !html.contains(PAGE_END);
+            let is_numbered = item.as_ref().is_some_and(ListItem::has_meaning) && !html.contains(PAGE_END);
             if is_blank(words) && !is_numbered && !matches!(role, ParagraphRole::Code | ParagraphRole::Rule) {
                 out.html.extend([words, if out.group == Some(ParagraphRole::Code) { "\n" } else { "" }]);
             } else {
@@ -208,6 +213,7 @@ impl Reader<'_> {
             }
         }
         out.html += &loss(LossKind::TrackedChanges, own("pPrChange").is_some());
+        out.html += &loss(LossKind::TextColors, is_marked_code);
         self.boxes.extend(ends_page.then_some(PAGE_BREAK));
         if !self.boxes.is_empty() {
             out.add(&std::mem::take(&mut self.boxes));
@@ -236,7 +242,7 @@ impl Reader<'_> {
                 );
                 content += &loss(
                     LossKind::Merges,
-                    span.is_empty() && property("vMerge", "val").as_deref() == Some("restart"),
+                    matches!(&*span, "" | "1") && property("vMerge", "val").as_deref() == Some("restart"),
                 );
                 html += &format!("<td colspan=\"{span}\">{content}</td>");
             }
@@ -270,7 +276,7 @@ impl Blocks {
         styles: &Styles,
     ) {
         let quote = Some(role).filter(|role| *role == ParagraphRole::Quote);
-        let label = item.as_ref().filter(|it| !it.is_bullet && !it.label.is_empty());
+        let label = item.as_ref().filter(|it| it.has_meaning() && !it.label.is_empty());
         let label = label
             .map(|it| format!("{}{} ", escape_markup(&it.label), loss(LossKind::Numbering, !it.is_exact)))
             .unwrap_or_default();
@@ -352,9 +358,7 @@ impl Blocks {
             self.html +=
                 if checkbox == "☐" { "<input type=checkbox>" } else { "<input type=checkbox checked>" };
         }
-        // Check marks, crosses and words say more than a plain bullet.
-        let has_meaning = item.label.contains(['✓', '✔', '✅', '✗', '✘', '✕', '✖', '❌', '×'])
-            || item.label.matches(char::is_alphabetic).count() > 1;
+        let has_meaning = item.is_bullet && item.has_meaning() && !item.label.contains(boxes);
         let label = if has_meaning { escape_markup(&item.label) + " " } else { String::new() };
         self.html +=
             &format!("<p>{label}{}{}</p>", rest.unwrap_or(words), loss(LossKind::Numbering, !item.is_exact));
@@ -363,7 +367,7 @@ impl Blocks {
 }
 
 /// Returns true if generated HTML has no content.
-fn is_blank(html: &str) -> bool {
+pub(super) fn is_blank(html: &str) -> bool {
     let mut text = html.split(['<', '>']).step_by(2).flat_map(str::chars);
     text.all(|it| it.is_whitespace() || is_mark(it)) && !html.contains("<img") && !html.contains("<span")
 }

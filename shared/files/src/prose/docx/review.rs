@@ -12,6 +12,8 @@ use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{COMMENT_CHARS_MAX, Comment};
 use similar::{Algorithm, capture_diff_slices};
 
+use super::styles::is_on;
+use super::symbols::plain_text;
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::LossKind;
@@ -47,10 +49,18 @@ impl Review {
         package: &mut Package<'_>,
         comments: &str,
         extended: &str,
+        imported: &mut Notes,
     ) -> Result<Review, FileError> {
         let (mut details, mut indexes, mut review) = (BTreeMap::new(), BTreeMap::new(), Review::default());
         package.visit_trees(extended, &["commentEx"], |it| _ = details.insert(it.attribute("paraId"), it))?;
+        let targets = package.relationships(comments)?;
         package.visit_trees(comments, &["comment"], |it| {
+            let text = plain_text(&it, &targets).trim().to_owned();
+            let mut formats = ["strike", "vertAlign"].iter().flat_map(|name| it.find_all(name));
+            if it.contains(&["drawing", "oMath"]) || formats.any(|it| is_on(it) && !it.has("val", "baseline"))
+            {
+                imported.record_loss(LossKind::CommentDetails, &text);
+            }
             let key = it.find_all("p").last().and_then(|it| it.attribute("paraId"));
             let parent =
                 details.get(&key).and_then(|it| indexes.get(&it.attribute("paraIdParent")?).copied());
@@ -61,10 +71,7 @@ impl Review {
                 ImportedThread { is_resolved, ..Default::default() },
             );
             review.threads.extend(parent.is_none().then_some(thread));
-            review.threads[at]
-                .1
-                .comments
-                .push(Comment { text: plain_text(&it).trim().to_owned(), ..byline(&it) });
+            review.threads[at].1.comments.push(Comment { text, ..byline(&it) });
             indexes.extend(key.map(|key| (key, at)));
         })?;
         Ok(review)
@@ -137,16 +144,6 @@ fn byline(element: &Element) -> Comment {
     let time = date.and_then(|it| it.duration_since(UNIX_EPOCH).ok()).map_or(0, |it| it.as_secs() * 1000);
     let author = Author { name: element.attribute("author"), ..Author::default() };
     Comment { author, time, imported: true, ..Comment::default() }
-}
-
-pub(super) fn plain_text(element: &Element) -> String {
-    let content: String = element.children.iter().map(plain_text).collect();
-    match element.name() {
-        "t" => element.text.clone(),
-        "p" | "br" => content + "\n",
-        "tab" => "\t".to_owned(),
-        _ => content,
-    }
 }
 
 /// Estimates a thread's size in the service, which adds ids and an anchor.

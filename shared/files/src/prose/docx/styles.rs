@@ -71,7 +71,7 @@ impl Styles {
 
     pub(super) fn role(&self, paragraph: &Element) -> ParagraphRole {
         // A table of contents is regenerated, so other text that uses its styles must not be taken for one.
-        let is_entry = || ["hyperlink", "fldChar", "tab"].iter().any(|it| !paragraph.find_all(it).is_empty());
+        let is_entry = || paragraph.contains(&["hyperlink", "fldChar", "tab"]);
         let named = |name: String| {
             let level = |start: &str| name.strip_prefix(start)?.parse::<usize>().ok();
             Some(match name.as_str() {
@@ -110,7 +110,15 @@ impl Styles {
             (runs.peek().is_some() && runs.all(|it| font(it).is_some_and(|it| is_monospace(&it))))
                 .then_some(ParagraphRole::Code)
         };
-        self.names(paragraph).find_map(named).or_else(outline).or_else(code).unwrap_or(ParagraphRole::Body)
+        let border = self.property(paragraph, "pBdr").filter(|it| !it.child("left").is_some_and(is_on));
+        let is_rule =
+            border.and_then(|it| it.child("bottom")).is_some_and(is_on) && !paragraph.contains(&["r"]);
+        self.names(paragraph)
+            .find_map(named)
+            .or_else(outline)
+            .or_else(code)
+            .or(is_rule.then_some(ParagraphRole::Rule))
+            .unwrap_or(ParagraphRole::Body)
     }
 }
 
@@ -125,8 +133,23 @@ pub(super) fn is_on(property: &Element) -> bool {
     !matches!(property.attribute("val").as_deref(), Some("0" | "false" | "off" | "none" | "nil"))
 }
 
+/// Returns the `RRGGBB` shading in the properties of a run, paragraph or cell, unless it is white.
+pub(super) fn fill(properties: &Element) -> Option<String> {
+    Some(properties.child("shd")?.attribute("fill")?.to_uppercase())
+        .filter(|it| it != "AUTO" && it != "FFFFFF")
+}
+
 /// Returns true if an `RRGGBB` color is clearly different from black, white and gray.
 pub(super) fn is_color(hex: String) -> bool {
-    let [_, red, green, blue] = u32::from_str_radix(&hex, 16).unwrap_or(0).to_be_bytes();
-    red.max(green).max(blue) - red.min(green).min(blue) > 96
+    chroma(&hex) > 96
+}
+
+/// Like [`is_color`], but also true for the pastel colors of backgrounds.
+pub(super) fn is_tint(hex: &str) -> bool {
+    chroma(hex) > 24
+}
+
+fn chroma(hex: &str) -> u8 {
+    let [_, red, green, blue] = u32::from_str_radix(hex, 16).unwrap_or(0).to_be_bytes();
+    red.max(green).max(blue) - red.min(green).min(blue)
 }

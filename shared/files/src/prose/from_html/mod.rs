@@ -369,6 +369,10 @@ impl Normalizer<'_> {
             || is_strip && (has(&rows, is_heading) || has(&rows, is_table))
             || attribute_equals(node, "border", "0") && has(&rows[1..], is_heading)
         {
+            // Several rows and columns may have been data after all.
+            if cells > 1 && !is_strip && !attribute_equals(node, "role", "presentation") {
+                self.lose(LossKind::LayoutTables);
+            }
             return self.children(node, look);
         }
         for caption in children(node).filter(|it| it.tag_name() == Some("caption")) {

@@ -98,10 +98,12 @@ impl HtmlWriter {
                 .strip_prefix(":::")
                 .filter(|_| !look.is_code)
                 .map_or(words.into(), |it| format!("{BACKSLASH}:::{it}"));
-            let signs = if look.is_code || words.contains("://") { "" } else { "=%" };
             let escape =
                 |html: String, it| html.replace(&format!("{it}{it}"), &format!("{it}{BACKSLASH}{it}"));
-            self.write(&signs.chars().fold(escape_text(words), escape), look);
+            let signs = |word: &str| if look.is_code || word.contains("://") { "" } else { "=%" };
+            let html = escape_text(words);
+            let words = html.split_inclusive(' ').map(|it| signs(it).chars().fold(it.to_owned(), escape));
+            self.write(&words.collect::<String>(), look);
             self.space = if text.ends_with(is_space) { " " } else { "" };
         }
     }
