@@ -106,11 +106,6 @@ pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
     query_nodes(config, ANSWER_MAX).await
 }
 
-/// Like [`nodes`], but waits only briefly for nodes that are known to have failed.
-pub(super) async fn nodes_for_report(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
-    query_nodes(config, FAILED_ANSWER_MAX).await
-}
-
 /// Returns true if a majority of the primaries cannot reach the owner of a slot. The owner then cannot renew
 /// its lease, so the slot's keys cannot change until it returns or is replaced.
 pub async fn is_slot_down(client: &Client, slot: Slot) -> bool {
@@ -151,11 +146,10 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
     let nodes: Vec<NodeStatus> =
         listed.lines().filter_map(|line| NodeStatus::parse_line(line, seed)).collect();
     // A node that has not connected to any peers yet has no information about the cluster.
-    nodes
-        .iter()
-        .any(NodeStatus::has_slots)
-        .then_some(nodes)
-        .ok_or_else(|| format!("{seed} is not part of a cluster"))
+    if !nodes.iter().any(NodeStatus::has_slots) {
+        return Err(format!("{seed} is not part of a cluster"));
+    }
+    Ok(nodes)
 }
 
 async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Result<String, String> {
@@ -164,8 +158,13 @@ async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Re
     Ok(answer.as_str().unwrap_or_default().to_owned())
 }
 
-/// Returns the state of the cluster, with the problems that its nodes and services have reported.
-pub(super) async fn report(config: &ClientConfig, nodes: &[NodeStatus]) -> ClusterReport {
+/// Returns the nodes and the state of the cluster, with the problems that its nodes and services have
+/// reported. Waits only briefly for nodes that are known to have failed.
+pub(super) async fn report(config: &ClientConfig) -> (Vec<NodeStatus>, ClusterReport) {
+    let nodes = match query_nodes(config, FAILED_ANSWER_MAX).await {
+        Ok(nodes) => nodes,
+        Err(why) => return (Vec::new(), ClusterReport { risk: Some(why), ..ClusterReport::default() }),
+    };
     let read = async |command: &'static str, key: &'static str| {
         let slot = Slot::for_key(key.as_bytes());
         let owner = nodes.iter().find(|node| node.slots.contains(slot) && node.info.is_some())?;
@@ -174,12 +173,13 @@ pub(super) async fn report(config: &ClientConfig, nodes: &[NodeStatus]) -> Clust
     let (last_backup, outages) =
         tokio::join!(biased; read("GET", LAST_BACKUP_KEY), read("SMEMBERS", STORE_OUTAGES_KEY));
     let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok());
-    let mut problems = problems::of_nodes(nodes);
-    let risk = availability_risk(nodes, &problems);
+    let mut problems = problems::of_nodes(&nodes);
+    let risk = availability_risk(&nodes, &problems);
     let outages = outages.and_then(Value::into_elements).unwrap_or_default();
     problems.extend(outages.iter().filter_map(Value::as_str).map(problems::store_unavailable));
-    problems.extend(clock::wrong_clocks().iter().map(|clock| problems::wrong_clock(clock, nodes)));
-    ClusterReport { machines: machines(nodes), risk, last_backup, problems }
+    problems.extend(clock::wrong_clocks().iter().map(|clock| problems::wrong_clock(clock, &nodes)));
+    let machines = machines(&nodes);
+    (nodes, ClusterReport { machines, risk, last_backup, problems })
 }
 
 fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {

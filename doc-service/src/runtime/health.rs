@@ -184,14 +184,7 @@ impl Health {
     }
 
     async fn query_nodes(&self) -> (Vec<cluster_status::NodeStatus>, ClusterReport) {
-        let config = self.client.config();
-        match cluster_status::nodes_for_report(&config).await {
-            Ok(nodes) => {
-                let report = cluster_status::report(&config, &nodes).await;
-                (nodes, report)
-            }
-            Err(why) => (Vec::new(), ClusterReport { risk: Some(why), ..ClusterReport::default() }),
-        }
+        cluster_status::report(&self.client.config()).await
     }
 
     /// Checks each shard independently, because a failed shard does not affect documents on the others.
