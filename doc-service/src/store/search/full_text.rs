@@ -64,10 +64,8 @@ fn csv_to_text(csv: &str) -> String {
 }
 
 pub(super) async fn text(client: &Client, id: &DocumentId) -> Result<String, ClientError> {
-    match client
-        .call(Command::new("GETRANGE").key(id.snapshot_key()).int(0).int(SEARCH_TEXT_BYTES_MAX as i64 - 1))
-        .await
-    {
+    let read = Command::new("GETRANGE").key(id.snapshot_key()).int(0).int(SEARCH_TEXT_BYTES_MAX as i64 - 1);
+    match client.call(read).await {
         // Another client stored a value of a different type under this key.
         Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Ok(String::new()),
         read => Ok(String::from_utf8_lossy(read?.as_bytes().unwrap_or_default()).into_owned()),

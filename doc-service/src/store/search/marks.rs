@@ -24,15 +24,11 @@ impl DocumentMark {
     ///
     /// Fails if the cluster request fails.
     pub async fn list(self, client: &Client, claims: &Claims) -> Result<Vec<DocumentId>, ClientError> {
-        match client.call(Command::new("ZREVRANGE").key(self.key(claims)).int(0).int(-1)).await {
-            Err(error) if error.is_corruption() => Ok(Vec::new()),
-            ids => Ok(ids?
-                .elements()
-                .unwrap_or_default()
-                .iter()
-                .filter_map(|id| id.as_str()?.parse().ok())
-                .collect()),
-        }
+        let ids = match client.call(Command::new("ZREVRANGE").key(self.key(claims)).int(0).int(-1)).await {
+            Err(error) if error.is_corruption() => return Ok(Vec::new()),
+            ids => ids?,
+        };
+        Ok(ids.elements().unwrap_or_default().iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
     }
 
     /// Sets or removes the mark. If the user has too many marks, the oldest is evicted.

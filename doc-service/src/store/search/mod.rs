@@ -180,7 +180,8 @@ impl DocumentFinder {
             let missing = (wanted.offset - skipped).saturating_add(wanted.limit - listed.len());
             let some: Vec<_> = ids.drain(..missing.min(DOCUMENTS_LISTED_MAX).min(ids.len())).collect();
             let metas = catalog.find_existing(&some).await?;
-            let folders = self.folders(claims, folder_ids(metas.iter())).await?;
+            let folder_ids = metas.iter().flat_map(|it| &it.shared_folders).collect();
+            let folders = self.folders(claims, folder_ids).await?;
             for meta in metas {
                 let meta = self.auth.revocations.restrict(meta);
                 match wanted.role_if_listed(claims, &meta, &folders) {
@@ -314,15 +315,11 @@ impl DocumentFinder {
         }
         let (workspace, used_at) = workspaces.entry(name.to_owned()).or_insert_with(|| {
             let directory = self.directory.as_ref().filter(|_| name == DEFAULT_WORKSPACE);
-            let [list, text] = [LIST_INDEX, TEXT_INDEX].map(|index| {
-                Mirror::new(
-                    self.client.clone(),
-                    name,
-                    directory.map(|it| it.join(index)),
-                    index == TEXT_INDEX,
-                )
-            });
-            (Arc::new(Workspace { list, text }), Instant::now())
+            let mirror = |index: &str, has_text| {
+                Mirror::new(self.client.clone(), name, directory.map(|it| it.join(index)), has_text)
+            };
+            let workspace = Workspace { list: mirror(LIST_INDEX, false), text: mirror(TEXT_INDEX, true) };
+            (Arc::new(workspace), Instant::now())
         });
         *used_at = Instant::now();
         workspace.clone()
@@ -331,10 +328,6 @@ impl DocumentFinder {
 
 fn parse_ids(ids: &[String]) -> Vec<DocumentId> {
     ids.iter().filter_map(|id| id.parse().ok()).collect()
-}
-
-fn folder_ids<'m>(metas: impl Iterator<Item = &'m Meta>) -> BTreeSet<&'m String> {
-    metas.flat_map(|meta| &meta.shared_folders).collect()
 }
 
 impl SearchCriteria {

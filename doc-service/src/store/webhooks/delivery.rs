@@ -58,9 +58,7 @@ async fn send(webhook: &Webhook, Message { id, body, .. }: &Message) -> Result<(
         .header("webhook-id", id)
         .header("webhook-timestamp", timestamp)
         .header("webhook-signature", format!("v1,{}", STANDARD.encode(signature)));
-    let status = fetch(&webhook.url.parse()?, head, body.clone().into(), &Encryption::default())
-        .await?
-        .response
-        .status();
+    let url = url::Url::parse(&webhook.url)?;
+    let status = fetch(&url, head, body.clone().into(), &Encryption::default()).await?.response.status();
     if status.is_success() { Ok(()) } else { Err(format!("the endpoint returned {status}").into()) }
 }

@@ -192,10 +192,8 @@ impl<'a> DeliveryQueue<'a> {
     }
 
     pub(super) async fn clear(&self) -> Result<(), ClientError> {
-        self.client
-            .call(Command::new("DEL").key(&self.key).key(self.failure_key()).idempotent())
-            .await
-            .map(drop)
+        let delete = Command::new("DEL").key(&self.key).key(self.failure_key());
+        self.client.call(delete.idempotent()).await.map(drop)
     }
 
     /// Tries to claim an entry. If several services race for it, this returns true for only one of them.
