@@ -231,7 +231,7 @@ impl Core {
         backoff.next_delay(&mut self.rng.lock())
     }
 
-    fn target(&self, route: &Route) -> Option<Address> {
+    pub(crate) fn target(&self, route: &Route) -> Option<Address> {
         let map = self.topology.map();
         match route {
             Route::Slot(slot) => map.owner(*slot).cloned(),

@@ -15,6 +15,7 @@ use super::queue::SubscriptionQueue;
 use super::topic::{SubscriptionKind, SubscriptionTopic};
 use crate::client::address::Address;
 use crate::client::backoff::Backoff;
+use crate::client::command::Route;
 use crate::client::core::Core;
 use crate::client::error::ClientError;
 use crate::nonblocking::wait_until;
@@ -155,18 +156,12 @@ impl TopicAssigner {
         self.links.retain(|_, link| !link.is_closed());
         self.unassigned.retain(|subscriber| !subscriber.queue.is_reader_closed());
         let now = Instant::now();
-        let (due, later) = std::mem::take(&mut self.unassigned)
-            .into_iter()
-            .partition(|subscriber: &Subscriber| subscriber.due <= now);
-        self.unassigned = later;
+        let due: Vec<_> = self.unassigned.extract_if(.., |subscriber| subscriber.due <= now).collect();
         for subscriber in due {
             let rejected = match self.node_for(&subscriber.topic) {
                 Some(address) => {
-                    let core = &self.core;
-                    let link = self
-                        .links
-                        .entry(address.clone())
-                        .or_insert_with(|| spawn_link(address, Arc::clone(core), returned.clone()));
+                    let spawn = || spawn_link(address.clone(), Arc::clone(&self.core), returned.clone());
+                    let link = self.links.entry(address.clone()).or_insert_with(spawn);
                     link.try_send(subscriber).err().map(mpsc::error::TrySendError::into_inner)
                 }
                 None => Some(subscriber),
@@ -186,9 +181,6 @@ impl TopicAssigner {
             return map.owner(slot).cloned();
         }
         let connected = self.links.keys().find(|address| map.shard_by_primary(address).is_some());
-        connected.cloned().or_else(|| {
-            let any = self.core.random_below(map.shards().len());
-            map.shards().get(any).map(|shard| shard.primary.clone())
-        })
+        connected.cloned().or_else(|| self.core.target(&Route::Any))
     }
 }

@@ -1,6 +1,7 @@
 //! The subscription connection to one node.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 
@@ -59,7 +60,7 @@ async fn run(
                 heard: Instant::now(),
                 pinged: false,
             };
-            let why = connection.serve(&mut subscribers, changes).await;
+            let Err(why) = connection.serve(&mut subscribers, changes).await;
             tracing::debug!(node = %connection.address, %why, "lost the subscription connection");
             back = connection.remove_all();
         }
@@ -125,40 +126,32 @@ impl SubscriberConnection {
         &mut self,
         subscribers: &mut mpsc::Receiver<Subscriber>,
         mut changes: watch::Receiver<u64>,
-    ) -> String {
+    ) -> io::Result<Infallible> {
+        let dropped = || io::Error::other("the client was dropped");
         let mut tick = Instant::now() + TICK;
         loop {
-            let back = match self.write().and_then(|()| self.read()) {
-                Ok(back) => back,
-                Err(error) => return error.to_string(),
-            };
-            if !back.is_empty() && self.returned.send(back).await.is_err() {
-                return "the client was dropped".to_owned();
+            self.write()?;
+            let back = self.read()?;
+            if !back.is_empty() {
+                self.returned.send(back).await.map_err(|_| dropped())?;
             }
             // Poll the socket last, so a flood of messages cannot starve the link's other work.
             tokio::select! {
                 biased;
-                subscriber = subscribers.recv() => match subscriber {
-                    Some(subscriber) => self.add(subscriber),
-                    None => return "the client was dropped".to_owned(),
-                },
+                subscriber = subscribers.recv() => self.add(subscriber.ok_or_else(dropped)?),
                 Ok(()) = changes.changed() => {
                     let back = self.unsubscribe_moved_slots();
-                    if !back.is_empty() && self.returned.send(back).await.is_err() {
-                        return "the client was dropped".to_owned();
+                    if !back.is_empty() {
+                        self.returned.send(back).await.map_err(|_| dropped())?;
                     }
                 }
                 () = sleep_until(tick) => {
                     tick = Instant::now() + TICK;
                     self.remove_dropped();
-                    if let Err(why) = self.check_alive() {
-                        return why;
-                    }
+                    self.check_alive().map_err(io::Error::other)?;
                 }
                 ready = self.connection.ready(&self.output) => {
-                    if let Err(error) = ready {
-                        return error.to_string();
-                    }
+                    ready?;
                 }
             }
         }
@@ -199,11 +192,9 @@ impl SubscriberConnection {
             match PubSubNotice::parse(value) {
                 PubSubNotice::Message { topic, channel, payload } => {
                     let (channel, payload) = (detach_from_buffer(channel), detach_from_buffer(payload));
-                    let state = self.topics.get(&topic);
-                    let subscribers = state.map_or(&[][..], |state| &state.subscribers);
-                    subscribers
-                        .iter()
-                        .for_each(|subscriber| subscriber.queue.push_message(&channel, &payload));
+                    for subscriber in self.topics.get(&topic).into_iter().flat_map(|it| &it.subscribers) {
+                        subscriber.queue.push_message(&channel, &payload);
+                    }
                 }
                 PubSubNotice::Subscribed(topic) => self.on_subscribed(&topic),
                 PubSubNotice::Unsubscribed(topic) => back.extend(self.on_unsubscribed(&topic)),
