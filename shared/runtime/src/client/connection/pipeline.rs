@@ -177,12 +177,8 @@ impl<R: Replies> Pipeline<R> {
     /// Fails every in-flight request. A request counts as not sent if none of its bytes reached the socket.
     pub(super) fn fail(&mut self, why: &str) {
         for request in self.in_flight.drain(..) {
-            let failure = if request.start >= self.written {
-                Failure::NotSent(why.to_owned())
-            } else {
-                Failure::Unknown(why.to_owned())
-            };
-            request.answer.map(|answer| answer.send(Err(failure)));
+            let failure = if request.start >= self.written { Failure::NotSent } else { Failure::Unknown };
+            request.answer.map(|answer| answer.send(Err(failure(why.to_owned()))));
         }
     }
 
@@ -205,9 +201,8 @@ impl<R: Replies> Pipeline<R> {
         self.received = Instant::now();
         // Data received for a canceled request does not reset the timeout. Otherwise later requests would
         // have to wait for the entire unwanted reply.
-        let is_given_up = |answer: &oneshot::Sender<RequestResult<R>>| answer.is_closed();
         let oldest = self.in_flight.front().and_then(|oldest| oldest.answer.as_ref());
-        if !oldest.is_some_and(is_given_up) {
+        if !oldest.is_some_and(oneshot::Sender::is_closed) {
             self.heard = self.received;
         }
         while let Some(length) = self.connection.find_reply()? {

@@ -22,7 +22,6 @@ use super::publisher::Publishers;
 use super::segment::{Segments, UnsavedEdit};
 use crate::client::address::Address;
 use crate::client::command::{Command, Route};
-use crate::client::connection::Failure;
 use crate::client::core::{Core, Payload};
 use crate::client::error::ClientError;
 use crate::client::info::Info;
@@ -68,10 +67,7 @@ impl ShardPublisher {
     /// Starts publishing an edit on the open segment's connection.
     pub(super) fn begin_edit(self: &Arc<Self>) -> (Lane, InFlightEdit) {
         let segment = self.state.lock().segments.begin_publish();
-        (
-            Lane::Publish(Segments::connection_index(segment)),
-            InFlightEdit { shard: Arc::clone(self), segment },
-        )
+        (Segments::lane(segment), InFlightEdit { shard: Arc::clone(self), segment })
     }
 
     /// Runs barriers until all edits are saved.
@@ -84,8 +80,7 @@ impl ShardPublisher {
                     state.running = false;
                     return;
                 }
-                state.segments.close();
-                state.segments.closed_segment_number().unwrap_or_default()
+                state.segments.close()
             };
             let edits = self.closed_segment_edits().await;
             // Once all clients are dropped, no one is waiting for edits to be saved.
@@ -129,7 +124,7 @@ impl ShardPublisher {
         let ids: BTreeSet<_> = changes.map(|(_, edit)| edit.document.clone()).collect();
         #[cfg(feature = "sim")]
         let ids = if crate::sim::trigger_bug("change-not-recorded") { BTreeSet::new() } else { ids };
-        let (core, lane) = (&publishers.core, Lane::Publish(Segments::connection_index(segment)));
+        let (core, lane) = (&publishers.core, Segments::lane(segment));
         let record = changed::add_on(core, &self.primary, &ids);
         let saved = wait_for_durability(core, &self.primary, lane, connection, record).await;
         if saved == Ok(false) {
@@ -174,7 +169,7 @@ pub(super) async fn wait_for_durability(
         request.only_on = Some(connection);
         let deadline = Instant::now() + request.timeout;
         let reply = core.nodes.link(primary, lane).send(request, deadline).await;
-        let values = reply.map_err(|failure: Failure| failure.message())?.values;
+        let values = reply.map_err(|failure| failure.message())?.values;
         let [written @ .., answer, memory] = &values[..] else {
             return Err("received too few replies".to_owned());
         };

@@ -187,9 +187,8 @@ impl DocumentClient {
 
     /// Reads the log page by page. Each transaction also reads the saved state's log position, to detect
     /// whether the log was trimmed between pages.
-    async fn read(&self, since: LogId, want_state: bool) -> Result<CatchUp, ClientError> {
+    async fn read(&self, since: LogId, mut want_state: bool) -> Result<CatchUp, ClientError> {
         let mut caught = CatchUp { state: None, entries: Vec::new(), position: since };
-        let mut want_state = want_state;
         let mut bytes = 0;
         loop {
             let [head, page] = self.fetch_page(self.state_header_command(), caught.position).await?;
@@ -230,9 +229,8 @@ impl DocumentClient {
     async fn fetch_page(&self, about_state: Command, position: LogId) -> Result<[Value; 2], ClientError> {
         let page = self.page_command(position);
         let replies = self.client.transaction(self.id.log_key(), vec![about_state, page]).await?;
-        let unexpected =
-            |replies: &[Value]| ClientError::unexpected_reply("EXEC", &Value::Array(replies.to_vec()));
-        let [about_state, page] = <[Value; 2]>::try_from(replies).map_err(|replies| unexpected(&replies))?;
+        let unexpected = |replies| ClientError::unexpected_reply("EXEC", &Value::Array(replies));
+        let [about_state, page] = <[Value; 2]>::try_from(replies).map_err(unexpected)?;
         Ok([about_state.into_result()?, page.into_result()?])
     }
 

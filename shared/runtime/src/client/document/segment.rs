@@ -11,6 +11,7 @@ use bytes::Bytes;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::unsaved::UnsavedTracker;
+use crate::client::nodes::Lane;
 use shared::names::DocumentId;
 
 /// An edit that is being published, or is published but not yet saved.
@@ -82,10 +83,11 @@ impl Segments {
     }
 
     /// Closes the open segment so that a barrier can confirm it. New edits are added to the next segment.
-    pub(super) fn close(&mut self) {
+    /// Returns the closed segment's number.
+    pub(super) fn close(&mut self) -> u64 {
         let next = Segment { number: self.open.number + 1, ..Segment::default() };
         debug_assert!(self.closed.is_none());
-        self.closed = Some(std::mem::replace(&mut self.open, next));
+        self.closed.insert(std::mem::replace(&mut self.open, next)).number
     }
 
     /// Takes the closed segment's edits. Returns `None` while any are in flight.
@@ -93,14 +95,9 @@ impl Segments {
         self.closed.take_if(|segment| segment.in_flight == 0).map(|segment| segment.edits)
     }
 
-    /// Returns the index (0 or 1) of the connection that a segment uses.
-    pub(super) fn connection_index(number: u64) -> u8 {
-        (number % 2) as u8
-    }
-
-    /// The number of the closed segment.
-    pub(super) fn closed_segment_number(&self) -> Option<u64> {
-        self.closed.as_ref().map(|segment| segment.number)
+    /// Returns which of the two publishing connections a segment uses.
+    pub(super) fn lane(number: u64) -> Lane {
+        Lane::Publish((number % 2) as u8)
     }
 
     fn segment(&mut self, number: u64) -> Option<&mut Segment> {
@@ -140,15 +137,15 @@ mod tests {
         segments.close();
         let c = segments.begin_publish();
         assert_ne!(
-            Segments::connection_index(a),
-            Segments::connection_index(c),
+            Segments::lane(a),
+            Segments::lane(c),
             "edits after a barrier should use the other connection"
         );
         assert!(segments.take_closed().is_none(), "the segment still has an edit in flight");
         segments.record_published(b, 7, edit(&unsaved));
         assert!(segments.end_publish(b));
         assert_eq!(segments.take_closed().map(|edits| edits.len()), Some(2));
-        assert!(segments.has_work() && segments.closed_segment_number().is_none());
+        assert!(segments.has_work() && segments.closed.is_none());
         assert_eq!(unsaved.count(), 0, "a dropped edit should no longer count as unsaved");
     }
 }

@@ -48,10 +48,8 @@ impl UnsavedTracker {
     pub(super) async fn wait(&self) {
         let target = self.state.lock().next;
         loop {
+            // Create the future before checking, so no notification is lost between the check and the wait.
             let closed = self.closed.notified();
-            tokio::pin!(closed);
-            // Register before checking, so no notification is lost between the check and the wait.
-            closed.as_mut().enable();
             if self.state.lock().open.first().is_none_or(|&oldest| oldest >= target) {
                 return;
             }
