@@ -61,17 +61,14 @@ pub(super) fn open(
     sort: impl Fn(bool) + 'static,
     done: impl Fn(Option<TypedCondition>, bool) -> bool + 'static,
 ) {
-    let (kind, first, second): (gtk::DropDown, gtk::Entry, gtk::Entry) = (
-        with_accessible_name(tr("Condition")),
-        with_accessible_name(tr("Value")),
-        with_accessible_name(tr("Maximum value")),
-    );
+    let kind: gtk::DropDown = with_accessible_name(tr("Condition"));
+    let first: gtk::Entry = with_accessible_name(tr("Value"));
+    let second: gtk::Entry = with_accessible_name(tr("Maximum value"));
     kind.set_model(Some(&gtk::StringList::new(&KINDS.map(tr))));
-    let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
     let all = gtk::CheckButton::with_label(tr("All values"));
     let condition = column.condition.as_ref();
     all.set_active(!matches!(condition, Some(Condition::Values(_))));
-    list.append(&all);
+    let list = vbox(0, &[&all]);
     let button = |choice: &Choice| {
         let words = if choice.text.is_empty() { tr("(Blanks)") } else { &choice.text };
         let button = gtk::CheckButton::with_label(words);

@@ -9,7 +9,7 @@ use relm4::{RelmWidgetExt, gtk};
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{menu_button, with_accessible_name};
 use crate::ui::weak;
-use crate::ui::widgets::append_all;
+use crate::ui::widgets::hbox;
 
 /// Width of the name box, in characters.
 const NAME_CHARS: i32 = 7;
@@ -31,9 +31,6 @@ pub struct FormulaBar {
 impl FormulaBar {
     /// Creates a formula bar that shares its text with the cell editor.
     pub fn new(text: &gtk::EntryBuffer) -> FormulaBar {
-        let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-        root.add_css_class("formula-bar");
-        root.set_margin_all(6);
         let name: gtk::Entry = with_accessible_name(tr("Name box"));
         name.set_width_chars(NAME_CHARS);
         name.set_max_width_chars(NAME_CHARS);
@@ -48,7 +45,9 @@ impl FormulaBar {
         content.set_buffer(text);
         content.set_hexpand(true);
         content.set_tooltip_text(Some(tr(CONTENT_HINT)));
-        append_all(&root, &[&name, &names, &sign, &content]);
+        let root = hbox(6, &[&name, &names, &sign, &content]);
+        root.add_css_class("formula-bar");
+        root.set_margin_all(6);
         let active: Rc<RefCell<String>> = Rc::default();
         let (left, shown) = (gtk::EventControllerFocus::new(), Rc::clone(&active));
         left.connect_leave(weak::signal(&name, move |entry| entry.set_text(&shown.borrow())));

@@ -10,7 +10,7 @@ use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_box;
 use crate::ui::weak;
-use crate::ui::widgets::vbox;
+use crate::ui::widgets::{hbox, vbox};
 
 /// Replace bar events.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,9 +44,8 @@ impl ReplaceBar {
         let (one, all) = (gtk::Button::with_label(tr("Replace")), gtk::Button::with_label(tr("Replace all")));
         let options = [tr("Match case"), tr("Match entire cell"), tr("Include formulas"), tr("All sheets")]
             .map(gtk::CheckButton::with_label);
-        let buttons = gtk::Box::builder().spacing(6).homogeneous(true).build();
-        buttons.append(&one);
-        buttons.append(&all);
+        let buttons = hbox(6, &[&one, &all]);
+        buttons.set_homogeneous(true);
         let (first, second) =
             (wrap_box([with.clone().upcast::<gtk::Widget>(), buttons.upcast()]), wrap_box(options.clone()));
         let rows = vbox(4, &[&first, &second]);

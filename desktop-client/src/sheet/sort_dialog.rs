@@ -17,7 +17,7 @@ use crate::ui::accessible::{icon_button, with_accessible_name};
 use crate::ui::adaptive::{ellipsize_dropdown, wrap_box, wrap_label};
 use crate::ui::dialogs::{DialogResponse, form_dialog, present};
 use crate::ui::weak;
-use crate::ui::widgets::vbox;
+use crate::ui::widgets::{hbox, vbox};
 
 /// The sort direction labels.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
@@ -106,22 +106,17 @@ impl SortKeyRows {
 
     fn add(keys: &Rc<SortKeyRows>, chosen: usize) {
         let is_first = keys.rows.borrow().is_empty();
-        let row = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         let (col, direction): (gtk::DropDown, gtk::DropDown) =
             (with_accessible_name(tr("Column")), with_accessible_name(tr("Order")));
         col.set_model(Some(&keys.names()));
         col.set_selected(u32::try_from(chosen).unwrap_or(0));
         col.set_hexpand(true);
         direction.set_model(Some(&gtk::StringList::new(&DIRECTIONS.map(tr))));
-        let words = gtk::Label::builder()
-            .label(if is_first { tr("Sort by") } else { tr("Then by") })
-            .xalign(0.0)
-            .build();
-        words.set_width_chars(7);
-        row.append(&words);
+        let words = if is_first { tr("Sort by") } else { tr("Then by") };
+        let label = gtk::Label::builder().label(words).xalign(0.0).width_chars(7).build();
         ellipsize_dropdown(&col);
         ellipsize_dropdown(&direction);
-        row.append(&wrap_box([col.clone(), direction.clone()]));
+        let row = hbox(6, &[&label, &wrap_box([col.clone(), direction.clone()])]);
         if !is_first {
             let remove = icon_button("list-remove-symbolic", tr("Remove sort column"));
             let (keys, gone) = (Rc::downgrade(keys), row.downgrade());

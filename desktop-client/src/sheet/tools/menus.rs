@@ -13,7 +13,7 @@ use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::icons::{drawing_area, icon, paint, swatch};
-use crate::ui::widgets::{hbox, scrolled_up_to};
+use crate::ui::widgets::{hbox, scrolled_up_to, vbox};
 
 /// Number of color swatches per row.
 const COLORS_IN_ROW: i32 = 5;
@@ -103,7 +103,6 @@ impl Toolbar {
 
     /// Creates the border menu, with options for the sides and line style.
     pub(super) fn border_menu(&self) -> gtk::Widget {
-        let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let grid = gtk::Grid::new();
         let sides = [
             (tr("All borders"), "borders", BorderSides::All),
@@ -125,8 +124,7 @@ impl Toolbar {
             close_on_click(&button);
             grid.attach(&button, place % 4, place / 4, 1, 1);
         }
-        list.append(&grid);
-        list.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
+        let list = vbox(6, &[&grid, &gtk::Separator::new(gtk::Orientation::Horizontal)]);
         let lines = [
             (tr("Thin line"), BorderLine::Thin),
             (tr("Medium line"), BorderLine::Medium),

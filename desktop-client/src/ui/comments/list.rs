@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use gtk::prelude::*;
-use relm4::gtk;
+use relm4::{RelmRemoveAllExt, gtk};
 use rustidocs_editor::comments::ThreadState;
 
 use super::card::{self, Card, CardView, button, column, row, wrapping_label};
@@ -140,7 +140,7 @@ impl ThreadListView {
         self.shown.replace(shown);
         self.refusals.set_visible(!refused.is_empty());
         if *self.refused.borrow() != refused {
-            std::iter::from_fn(|| self.refusals.first_child()).for_each(|it| self.refusals.remove(&it));
+            self.refusals.remove_all();
             refused.iter().for_each(|it| self.refusals.append(&card::rejected_card(it, &self.act)));
             self.refused.replace(refused);
         }

@@ -18,7 +18,7 @@ use crate::sheet::binding::editing::background::{NOT_DONE, OrderSnapshot};
 use crate::sheet::binding::editing::typing::DELETED;
 use crate::sheet::selection::Position;
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::widgets::{scrolled_up_to, vbox};
+use crate::ui::widgets::{hbox, scrolled_up_to, vbox};
 use crate::ui::{controls, weak};
 
 /// Size of the note field, in pixels.
@@ -187,9 +187,8 @@ impl Binding {
             (gtk::Button::with_label(tr("Apply")), gtk::Button::with_label(tr("Remove list")));
         set.add_css_class("suggested-action");
         remove.set_sensitive(known.is_some());
-        let buttons = gtk::Box::builder().spacing(6).halign(gtk::Align::End).build();
-        buttons.append(&remove);
-        buttons.append(&set);
+        let buttons = hbox(6, &[&remove, &set]);
+        buttons.set_halign(gtk::Align::End);
         let column = vbox(8, &[&words, &hint, &strict, &buttons]);
         let popover = self.popover(self.selection().active, &column);
         for (button, keeps) in [(&set, true), (&remove, false)] {

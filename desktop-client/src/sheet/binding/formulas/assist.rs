@@ -32,21 +32,17 @@ pub(crate) struct Suggestions {
 impl Binding {
     /// Watches for text and caret changes in the cell editor and the formula bar.
     pub(crate) fn attach_help(self: &Rc<Self>) {
-        let binding = Rc::downgrade(self);
-        let follow = move || {
-            if let Some(binding) = binding.upgrade() {
-                binding.show_formula();
-                if binding.formula_layout.borrow().is_some() {
-                    // Defer this, because the entry widget is still processing the change.
-                    gtk::glib::idle_add_local_once(move || binding.update_references_if_idle());
-                }
+        let follow = |binding: &Rc<Binding>| {
+            binding.show_formula();
+            if binding.formula_layout.borrow().is_some() {
+                // Defer this, because the entry widget is still processing the change.
+                let binding = Rc::clone(binding);
+                gtk::glib::idle_add_local_once(move || binding.update_references_if_idle());
             }
         };
-        let follow_text = follow.clone();
-        self.parts.text.connect_text_notify(move |_| follow_text());
+        self.parts.text.connect_text_notify(weak::signal(self, follow));
         for entry in [self.parts.editor.entry(), self.parts.bar.content()] {
-            let follow = follow.clone();
-            entry.connect_cursor_position_notify(move |_| follow());
+            entry.connect_cursor_position_notify(weak::signal(self, follow));
         }
     }
 
