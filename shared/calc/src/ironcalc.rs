@@ -17,6 +17,7 @@ use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use super::dependency_graph::{Address, DependencyGraph};
 use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, InputValue, PROBE, WorkbookInput, engine_name};
 use super::partial_recalculation::{PartialRecalculation, cell, is_spill_blocked};
+use super::rewrite::line_breaks::{swap, swap_in_literals};
 use super::rewrite::{
     AGGREGATES_COLUMN, Rewriter, formulas_with_cancellation_error, has_droppable_parentheses,
 };
@@ -175,7 +176,7 @@ impl IronCalc {
         let model = &mut self.model;
         let done = match input {
             InputValue::Number(number) => model.update_cell_with_number(sheet, row, col, *number),
-            InputValue::Text(text) => model.update_cell_with_text(sheet, row, col, text),
+            InputValue::Text(text) => model.update_cell_with_text(sheet, row, col, &swap(text)),
             InputValue::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
             InputValue::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
             InputValue::OverLimit => {
@@ -183,7 +184,7 @@ impl IronCalc {
                 model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
             }
             InputValue::Formula(formula) => self
-                .set_formula(sheet, row, col, formula)
+                .set_formula(sheet, row, col, &swap_in_literals(formula))
                 .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned())),
             InputValue::Nothing => {
                 let range =
@@ -344,6 +345,7 @@ impl IronCalc {
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
             let formula = rewrite_computed_range_ends(formula.trim_start_matches('='));
             self.store_lookup((about, place, 3), name, &formula)?;
+            let formula = swap_in_literals(&formula);
             if self.rewriter.define(name, &formula, &first_cell) {
                 functions.push((name, formula));
             }
@@ -429,20 +431,20 @@ impl IronCalc {
             Some(Cell::ErrorCell { ei, .. }) => error(ei),
             Some(Cell::SharedString { si, .. }) => {
                 let text = usize::try_from(si).ok().and_then(|at| self.model.workbook.shared_strings.get(at));
-                text.map_or(CalcValue::Nothing, |text| CalcValue::Text(text.clone()))
+                text.map_or(CalcValue::Nothing, |text| CalcValue::Text(swap(text).into()))
             }
             Some(Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. }) => match v {
                 FormulaValue::Unevaluated => CalcValue::Nothing,
                 FormulaValue::Boolean(value) => CalcValue::Bool(value),
                 // Adding 0 normalizes -0.
                 FormulaValue::Number(number) => CalcValue::Number(number + 0.0),
-                FormulaValue::Text(text) => CalcValue::Text(text),
+                FormulaValue::Text(text) => CalcValue::Text(swap(&text).into()),
                 FormulaValue::Error { ei, .. } => error(ei),
             },
             Some(Cell::SpillCell { v, .. }) => match v {
                 SpillValue::Boolean(value) => CalcValue::Bool(value),
                 SpillValue::Number(number) => CalcValue::Number(number),
-                SpillValue::Text(text) => CalcValue::Text(text),
+                SpillValue::Text(text) => CalcValue::Text(swap(&text).into()),
                 SpillValue::Error(ei) => error(ei),
             },
         }

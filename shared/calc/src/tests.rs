@@ -412,6 +412,12 @@ fn criteria_match_the_same_cells_however_they_are_written() {
         fixture.put(FIRST_SHEET, &format!("A{row}"), typed);
         fixture.put(FIRST_SHEET, &format!("B{row}"), &(1 << row).to_string());
     }
+    let edit = fixture.document.define_name(
+        FIRST_SHEET,
+        "Matching",
+        "=LAMBDA(where,what,values,SUMIF(where,what,values))",
+    );
+    fixture.apply_edit(edit.unwrap());
     let equal: [(&str, &[u32]); 12] = [
         ("1:45", &[1, 13]),
         ("12:00 PM", &[2]),
@@ -434,6 +440,8 @@ fn criteria_match_the_same_cells_however_they_are_written() {
         (">", "$1,000", vec![6]),
         (">", "Feb 3, 2024", vec![6]),
         (">", "2024-02-29 18:00", vec![6]),
+        (">", "Feb 29, 2024 6:00 PM", vec![6]),
+        ("<", "2024-03-01T00:10:00", vec![1, 2, 3, 4, 6]),
         (">=", "tea", vec![8, 9]),
         (">", "tea", vec![9]),
     ];
@@ -450,6 +458,7 @@ fn criteria_match_the_same_cells_however_they_are_written() {
             (format!("=SUMIF(A1:A16,\"{operator}\"&C2,B1:B16)"), sum.clone()),
             ("=ROUND(AVERAGEIF(A1:A16,C1,B1:B16)*COUNTIF(A1:A16,C1),0)".into(), sum.clone()),
             ("=SUMIFS(B1:B16,A1:A16,C1,B1:B16,\"<>x\",A1:A16,C1)".into(), sum.clone()),
+            ("=Matching(A1:A16,C1,B1:B16)".into(), sum.clone()),
             ("=INDEX(SUMIF(A1:A16,C1:C2,B1:B16),1)".into(), sum),
             ("=MAXIFS(B1:B16,A1:A16,C1)".into(), (1 << rows.last().unwrap()).to_string()),
         ];
@@ -457,5 +466,26 @@ fn criteria_match_the_same_cells_however_they_are_written() {
             fixture.put(FIRST_SHEET, "D1", &formula);
             assert_eq!(fixture.displayed("D1"), result, "{formula} with {operator}{operand}");
         }
+    }
+}
+
+#[test]
+fn wildcards_match_line_breaks_and_other_functions_still_see_them() {
+    let mut fixture = Fixture::new();
+    for (row, typed) in (1..).zip(["a\nfee", "=\"b\"&CHAR(10)&\"fee\"", "=\"c\nfee\"", "=\"\""]) {
+        fixture.put(FIRST_SHEET, &format!("A{row}"), typed);
+    }
+    for (formula, result) in [
+        (r#"=COUNTIF(A1:A5,"*fee*")&COUNTIF(A1:A5,"=")"#, "31"),
+        (r#"=VLOOKUP("b*",A1:A3,1,0)"#, "b\nfee"),
+        (r#"=SEARCH("c?f",A3)"#, "1"),
+        ("=CODE(MID(A1,2,1))&CODE(CHAR(11))&UNICHAR(11)", "1011\x0b"),
+        ("=CLEAN(A1)&ENCODEURL(A2)&TRIM(A3)", "afeeb%0Afeec\nfee"),
+        (r#"=REGEXREPLACE(A1,"\n","-")&REGEXEXTRACT(A2,".*\n")&REGEXTEST(A3,"c.f")"#, "a-feeb\nFALSE"),
+        (r#"=CONCAT(REGEXEXTRACT(A1&A2,"\w\n",1))"#, "a\nb\n"),
+        ("=TEXT(1,\"0\"&CHAR(10)&\"%\")&\nTEXTAFTER(A1,CHAR(10))", "100\n%fee"),
+    ] {
+        fixture.put(FIRST_SHEET, "B1", formula);
+        assert_eq!(fixture.displayed("B1"), result, "{formula}");
     }
 }

@@ -20,7 +20,8 @@ const CORRECTIONS_MAX: usize = 4;
 /// `_a` is the criterion, `_b` its operator, `_c` its operand, `_d` the operand as a number if it is one, and
 /// `_e` the operand with tildes escaped. `COUNT(_c&"")` is 1 for a number without any formatting.
 const SPLITS: [[&str; 5]; 10] = [
-    [r#"_c="""#, "_a", "0", "0", "0"],
+    // `=` alone matches empty cells, but not empty text.
+    [r#"_c="""#, "_a", r#"-IFERROR(_b="=",0)"#, r#""*""#, "_b"],
     // `<>5` must not match the text `5`.
     [r#"COUNT(_c&"")"#, "_a", r#"-(_b="<>")"#, r#""*""#, "_c"],
     // `1:45` matches both the time and the text. Wildcards force a comparison as text.
@@ -246,7 +247,9 @@ fn is_always_correct(criterion: &Node) -> bool {
                 text.split_at(text.find(|it| !"<>=".contains(it)).unwrap_or(text.len()));
             text == "<>"
                 || is_comparison(operator) && operand.parse().is_ok_and(f64::is_finite)
-                || matches!(operator, "" | "=") && !operand.contains(|it: char| it.is_ascii_digit())
+                || matches!(operator, "" | "=")
+                    && text != "="
+                    && !operand.contains(|it: char| it.is_ascii_digit())
         }
         Node::OpConcatenateKind { left, right } => {
             matches!(&**left, Node::StringKind(it) if is_comparison(it))

@@ -207,11 +207,19 @@ impl Rewriter {
         self.fill(&format!("IF({no_month},VALUE(\"-\"),IFERROR(DATEVALUE(_a),_b))"), &parts)
     }
 
-    /// Rewrites a scalar that must evaluate to a number. The input may be a date with a month name, or a
-    /// duration such as `37:30`.
+    /// Rewrites a scalar that must evaluate to a number. The input may be a date with a month name, a date
+    /// and time, or a duration such as `37:30`.
     pub(super) fn rewrite_number_or_date(&mut self, text: &Node) -> RewriteResult {
         let number = self.with_bindings(std::slice::from_ref(text), |rewriter, text| {
-            let parts = [text[0].clone(), rewriter.date_with_month_name(&text[0])];
+            // The date ends at the last space or `T` before the first colon.
+            let date =
+                r#"IFERROR(LEFT(_a,LEN(TEXTBEFORE(TEXTBEFORE(SUBSTITUTE(_a,"T"," "),":")," ",-1))),_a)"#;
+            let time = "IF(LEN(_b)<LEN(_a),MID(_a,LEN(_b)+2,99)*1,0)";
+            let numeric = r#"IF(COUNT(_b&""),NA(),IFERROR(_b*1,VALUE(_b&"/"&YEAR(TODAY()))))"#;
+            let name = rewriter.templates.variable();
+            let parts = [text[0].clone(), name.clone(), rewriter.date_with_month_name(&name)];
+            let sum = rewriter.fill(&format!("LET(_b,{date},IFERROR(_c,{numeric})+{time})"), &parts);
+            let parts = [text[0].clone(), sum];
             let hours = "LEFT(_a)*0+TEXTBEFORE(_a,\":\")/24+(\"0:\"&TEXTAFTER(_a,\":\"))";
             let other = format!("IFERROR(_b,IFERROR(IF(EXACT(UPPER(_a),LOWER(_a)),{hours},_a),_a))");
             Some(rewriter.fill(&format!("IF(ISERROR(_a*1),{other},_a)"), &parts))

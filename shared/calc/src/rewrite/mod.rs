@@ -13,6 +13,7 @@
 //! - [`lookups`]: list lookups. [`whole_columns`]: `A:A`. [`names`]: defined names.
 //! - [`references`]: computed range endpoints, and `@`.
 //! - [`texts`]: number-to-text conversion: `&`, `TEXT`.
+//! - [`line_breaks`]: wildcards in text with several lines.
 //! - [`cancellation`]: floating-point errors in sums whose terms cancel out.
 //! - [`shape`]: properties of formula nodes. Function properties are in one table; see
 //!   [`rustidocs_sheet::formula::functions`].
@@ -40,6 +41,7 @@ mod children;
 mod comparisons;
 mod criteria;
 mod groups;
+pub(crate) mod line_breaks;
 mod lookups;
 mod names;
 mod references;
@@ -138,7 +140,8 @@ impl Rewriter {
         self.variables = ValueShape::Unsure;
         let mut rewritten = self.rewrite_node(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
         self.preserve_parentheses(&mut rewritten);
-        to_english_string(&rewritten, cell)
+        // The engine prints this error in a form that it cannot parse, and then rejects the function.
+        to_english_string(&rewritten, cell).replace("#N/IMPL", "#CALC!")
     }
 
     fn rewrite_node(&mut self, mut node: Node) -> RewriteResult {

@@ -167,6 +167,10 @@ impl Rewriter {
             }
             // The engine would return the rewritten formula. `crate::formula_text` handles plain references.
             ("FORMULATEXT", _) => Err(Unsupported),
+            ("CHAR" | "UNICHAR" | "CODE" | "UNICODE" | "ENCODEURL", _) => {
+                self.call_with_line_feeds(name, args)
+            }
+            _ if name.starts_with("REGEX") => self.call_with_line_feeds(name, args),
             ("INT", [number]) if static_type(number) == StaticType::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),
             // The engine has extra internal sheets.
