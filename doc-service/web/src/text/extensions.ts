@@ -239,7 +239,7 @@ export const extensions: MarkdownConfig = {
       name: 'Extensions',
       before: 'HTMLTag',
       parse: (context, next, at) =>
-        next === 60 || next === 61 || next === 37 || next === 33 || (next === 91 && at === context.offset)
+        next === 60 || next === 61 || next === 37 || next === 33 || next === 94 || (next === 91 && at === context.offset)
           ? parseInline(context, at)
           : -1,
     },
@@ -253,6 +253,9 @@ function parseInline(context: InlineContext, at: number): number {
   switch (rest[0]) {
     case '%':
       return add('Comment', /^%%.*?%%/s.exec(rest)?.[0])
+    case '^':
+      // Obsidian's generated block ids (`block_id_start`).
+      return /[ \n]/.test(before) ? add('TagMark', /^\^(?!\d{6}|[a-z]{6})[a-z\d]{6}(?=\n|$)/.exec(rest)?.[0]) : -1
     case '[':
       return add('CalloutMark', /^\[![\p{L}\p{N}_|-]+\](?!\()[+-]* */u.exec(rest)?.[0])
     case '!':

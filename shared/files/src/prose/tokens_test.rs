@@ -28,6 +28,7 @@ fn extended_syntax_is_rendered() {
         ("<details>\n    <summary>More</summary>\n\n*a*\n</details>", "<b>More</b>", "<w:i/>"),
         ("H<sub onclick=a>2</sub>O", "H<sub>2</sub>O", r#""subscript""#),
         ("2<sup>2<sup>n</sup></sup>", "2<sup>2<sup>n</sup></sup>", ">^(<"),
+        ("Claim ^3f9a1c", "<p>Claim </p>", ">Claim <"),
         ("==marked==", "<mark>marked</mark>", "<w:highlight "),
         ("<kbd>Esc</kbd>", "<code>Esc</code>", "InlineCode"),
         ("<a href='https://a.org'>b</a>", r#"<a href="https://a.org">b</a>"#, "<w:hyperlink "),

@@ -134,7 +134,9 @@ impl<'a> Translator<'a> {
                 self.open(if is_operator { "" } else { "==" }, at..start);
             }
         }
-        self.literal(start..end);
+        let id = block_id_start(self.source, end).filter(|id| *id >= start && !is_code);
+        self.literal(start..id.unwrap_or(end));
+        id.inspect(|id| self.html("", *id..end));
     }
 
     /// Adds front matter, a comment, a callout marker or an HTML tag.
@@ -253,6 +255,17 @@ impl<'a> Translator<'a> {
     fn literal(&mut self, range: Range<usize>) {
         self.events.extend((!range.is_empty()).then(|| text_event(self.source, range)));
     }
+}
+
+/// Finds a block id that ends a line at `end`, such as `^3f9a1c`. Only ids like the ones that Obsidian
+/// generates are recognized, because a word or number after `^` may be part of the text.
+fn block_id_start(source: &str, end: usize) -> Option<usize> {
+    let (before, id) = source[..end].split_at_checked(end.checked_sub(6)?)?;
+    let before = before.strip_suffix('^').filter(|it| it.ends_with([' ', '\n']))?;
+    let [digits, letters] =
+        [u8::is_ascii_digit, u8::is_ascii_lowercase].map(|is| id.bytes().filter(is).count());
+    let ends_line = source[end..].chars().next().is_none_or(|it| it == '\n');
+    (ends_line && digits > 0 && letters > 0 && digits + letters == id.len()).then_some(before.len())
 }
 
 fn is_comment(written: &str) -> bool {
