@@ -86,6 +86,20 @@ fn logarithmic_axis_title_and_data_labels_are_drawn() {
 }
 
 #[test]
+fn exported_pie_shows_percentages() {
+    let mut labeled = Chart::new_pie();
+    labeled.add_series().set_values("S!C1:C3").set_data_label(ChartDataLabel::new().show_value());
+    for pie in [chart(ChartType::Pie, &["S!C1:C3"]), labeled] {
+        let document = import(&file(&pie));
+        let values = super::calculate_values(document.workbook()).unwrap();
+        let exported = super::export(document.workbook(), &values, super::Format::Xlsx, None).unwrap();
+        let mut parts = zip::ZipArchive::new(std::io::Cursor::new(exported.bytes)).unwrap();
+        let xml = std::io::read_to_string(parts.by_name("xl/charts/chart1.xml").unwrap()).unwrap();
+        assert!(xml.contains(r#"showPercent val="1""#), "{xml}");
+    }
+}
+
+#[test]
 fn scattered_series_follows_its_cells() {
     let mut document = import(&file(&chart(ChartType::Column, &["=(S!$C$1:$C$3,S!$D$2)"])));
     assert_eq!(plot(&document).series[0].values, [5.0, 10.0, 3.0, 100.0].map(Some));
@@ -141,6 +155,10 @@ fn chart_whose_meaning_would_change_is_reported_as_lost() {
     assert_eq!(lost(&two(ChartType::Doughnut)), [1, 0]);
     assert_eq!(lost(two(ChartType::Line).set_up_down_bars(true)), [1, 0]);
     assert_eq!(lost(two(ChartType::Column).combine(&two(ChartType::LineStacked))), [1, 0]);
+    assert_eq!(
+        lost(two(ChartType::Line).show_empty_cells_as(rust_xlsxwriter::ChartEmptyCells::Connected)),
+        [0, 1]
+    );
     let mut from_target = two(ChartType::Column);
     from_target.y_axis().set_crossing(rust_xlsxwriter::ChartAxisCrossing::AxisValue(4.0));
     assert_eq!(lost(&from_target), [1, 0]);

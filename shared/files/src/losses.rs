@@ -266,9 +266,9 @@ impl LossKind {
             ),
             LossKind::FrozenPanes => uncounted(msgid("frozen rows and columns")),
             LossKind::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            LossKind::ChartDetails => {
-                uncounted(msgid("chart trendlines, error bars, custom labels, or links from titles to cells"))
-            }
+            LossKind::ChartDetails => uncounted(msgid(
+                "chart trendlines, error bars, lines across gaps, custom labels, or linked titles",
+            )),
             LossKind::SheetRanges => {
                 uncounted(msgid("references to a range of sheets (sheets added later are not included)"))
             }

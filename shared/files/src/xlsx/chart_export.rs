@@ -69,10 +69,13 @@ pub(super) fn write(sheet: &ImportedSheet, book: &ImportedWorkbook, ours: &Impor
         theirs.set_points(&Vec::from_iter(
             colors.map(|it| ChartPoint::new().set_format(&mut format(it, ChartKind::Pie))),
         ));
+        let (mut label, is_pie) = (ChartDataLabel::new(), *kind == ChartKind::Pie);
+        // Our pie charts always show percentages.
+        let label = if is_pie { label.show_percentage() } else { &mut label };
         if options.data_labels.map_or(series.has_labels, |all| all && color != Some(NO_FILL)) {
-            theirs.set_data_label(ChartDataLabel::new().show_value());
-        } else if *kind == ChartKind::Pie {
-            theirs.set_data_label(ChartDataLabel::new().show_percentage());
+            theirs.set_data_label(label.show_value());
+        } else if is_pie {
+            theirs.set_data_label(label);
         }
     }
     // Without their format, LibreOffice shows dates on the axis as numbers.

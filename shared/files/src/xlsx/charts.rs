@@ -132,7 +132,8 @@ pub(super) fn read(
                 it.child("tx").is_some() || it.is_enabled("showVal") && !labels.is_enabled("showVal")
             })
     };
-    let has_details = details.iter().any(|name| !area.find_all(name).is_empty())
+    let has_details = area.contains(&details)
+        || has_lines && theirs.setting("dispBlanksAs").as_deref() == Some("span")
         || theirs.find_all("title").iter().any(|it| !it.joined_text("f").is_empty());
     losses.add_if(LossKind::ChartDetails, has_details || area.find_all("dLbls").iter().any(is_custom));
     losses.add_if(LossKind::ExternalLinks, area.joined_text("f").replace("[0]", "").contains('['));
