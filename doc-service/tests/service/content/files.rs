@@ -100,6 +100,18 @@ fn line_endings_survive_editing_the_trash_and_copying() {
 }
 
 #[test]
+fn vault_that_is_imported_twice_links_to_its_own_notes() {
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &[]);
+    let notes = [("v/A.md", "[[B]]"), ("v/B.md", "b")].map(|(path, text)| (path.into(), text.as_bytes()));
+    let vault = rustidocs_files::prose::zip(notes).unwrap();
+    for imported in [(); 2].map(|()| import(&stage.service, "name=v.zip", &vault)) {
+        let path = format!("/documents/{}/references?link=B", imported["id"].as_str().unwrap());
+        let found = request(&stage.service, "GET", &path, None).json();
+        assert_eq!(found[0]["id"].as_str().unwrap(), imported["others"][0]["id"]);
+    }
+}
+
+#[test]
 fn values_round_trip_through_other_applications() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("files"));
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");

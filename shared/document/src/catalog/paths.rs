@@ -56,7 +56,9 @@ impl Meta {
         };
         let ranked = candidates.iter().filter_map(|meta| {
             let best = meta.paths().enumerate().filter_map(|(at, path)| rank(at == 0, path)).max()?;
-            Some(((best, link.ends_with(&meta.title), Reverse(meta.created), meta.id.as_str()), meta))
+            // Of two namesakes, one that was imported together with this document wins, and then the older.
+            let age = (meta.created == self.created, Reverse(meta.created));
+            Some(((best, link.ends_with(&meta.title), age, meta.id.as_str()), meta))
         });
         ranked.max_by_key(|(rank, _)| *rank).map(|(_, meta)| meta)
     }

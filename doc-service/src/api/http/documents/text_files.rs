@@ -160,7 +160,7 @@ pub(crate) async fn create(
             "cannot set an id or title for a file that contains multiple notes",
         ));
     }
-    let (sharing, mut metas) = (service.auth.initial_sharing(claims).await?, Vec::new());
+    let (sharing, mut metas) = (service.auth.initial_sharing(claims).await?, Vec::<Meta>::new());
     for Note { title, folder, line_endings, .. } in &read.notes {
         let new = NewDocument {
             kind: DocumentKind::Text.as_str().to_owned(),
@@ -171,7 +171,9 @@ pub(crate) async fn create(
             ..NewDocument::default()
         };
         let (sharing, line_endings) = (sharing.clone(), line_endings.clone());
-        metas.push(Meta { sharing, line_endings, ..Catalog::build_meta(new)? });
+        let meta = Meta { sharing, line_endings, ..Catalog::build_meta(new)? };
+        // Links prefer documents with the same creation time.
+        metas.push(Meta { created: metas.first().unwrap_or(&meta).created, ..meta });
     }
     // A text is stored twice, as the state and as the readable snapshot.
     let texts = read.notes.iter().map(|note| 2 * note.text.len() + image_bytes(note, &read));
