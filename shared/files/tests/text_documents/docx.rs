@@ -320,7 +320,8 @@ fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
     for (body, code) in [
         (described("Prices in May"), "descriptions"),
         (described("Cost"), ""),
-        (table(&[[a, a], [a, red], [a, green]]), "text_colors"),
+        (table(&[[a, a], [a, red], [a, a]]), "text_colors"),
+        (table(&[[a, &red.replace('«', "<r><rPr><color val='FFC7CE'/></rPr><t>")]]), "hidden_text"),
         (table(&[[red, red], [green, green], [a, a]]), ""),
         (a.to_owned() + &table(&[[a, a], [&p(HEADING, "b"), a]]), "layout_tables"),
         (format!("<sdt><sdtPr><showingPlcHdr/></sdtPr>{a}</sdt>"), "placeholders"),
@@ -345,6 +346,8 @@ fn blanks_gaps_and_fields_read_as_they_do_in_word() {
         ("<oMath>«x=2»<r><br/></r>«3y»</oMath>", r"$x=2\qquad 3y$"),
         ("«http://a.example ==x==»", r"http://a.example =\=x=\="),
         (&field("", "IF", &greeting), "Ms"),
+        (&(field("", "SET x 5", "«5»") + "«a»"), "a"),
+        (&"«Net»«   »«cost»".replace('«', "<r><rPr><u val='single'/></rPr><t>"), "<u>Net cost</u>"),
         (&field("", "TOC", ""), "[TOC]"),
         (&field("", r"REF b \h", "«above»"), "[above](#plan)"),
     ] {
@@ -475,6 +478,12 @@ fn suggestion_that_word_cannot_track_becomes_a_comment_or_is_reported() {
         codes(&export_suggestion("# a %%secret%%\n", "# a %%secret%%", "## a").losses),
         json!({ "comments": 1 })
     );
+}
+
+#[test]
+fn comment_in_a_footnote_is_exported_on_its_reference() {
+    let file = export_suggestion("a[^1]\n\n[^1]: [a](https://b.example)\n", "b.", "c.");
+    assert_eq!(threads(&read_documents(&file.bytes, "a.docx").unwrap().notes[0])[0][0], "[^1]");
 }
 
 #[test]

@@ -49,7 +49,7 @@ impl Reader<'_> {
                 html.extend(element.children.iter().map(|child| self.inline(child, paragraph, role)));
                 if element.name() == "p" && role != ParagraphRole::Code {
                     let stops = self.styles.property(paragraph, "tabs").map_or(&[][..], |it| &it.children);
-                    if stops.iter().any(|it| it.has("leader", "underscore")) {
+                    if stops.iter().any(|it| it.attribute("leader").is_some_and(|it| it != "none")) {
                         html = html.replace('\t', BLANK);
                     } else if has_tabbed_numbers(element) {
                         html = html.replace("   ", "\t").replace('\t', "\u{2003}");
@@ -73,7 +73,6 @@ impl Reader<'_> {
             self.styles.chain(run).chain(inherited).filter_map(|it| it.child("rPr")).collect();
         let property = |name: &str| groups.iter().find_map(|it| it.child(name));
         let has = |name: &str| property(name).is_some_and(is_on);
-        let is_underlined = property("u").is_some_and(|it| it.attribute("val").is_some() && is_on(it));
         let font = groups.iter().find_map(|it| symbols::font(it)).unwrap_or_default();
         let text: String = run.children.iter().filter(|it| it.name() == "t").map(|it| &*it.text).collect();
         if self.styles.names(run).any(|name| name == "tex") {
@@ -82,20 +81,23 @@ impl Reader<'_> {
         let boxes = self.boxes.len();
         let mut html: String =
             run.children.iter().filter_map(|child| self.run_content(child, &font)).collect();
-        if text.trim().is_empty() && (text.len() > 2 || html == "\t") && is_underlined {
+        if text.trim().is_empty() && (text.len() > 2 || html == "\t") && is_underlined_alone(run, paragraph) {
             html = BLANK.to_owned();
         }
         self.fields.iter_mut().for_each(|field| field.has_result |= !html.is_empty());
-        // The result of a field inside another field's code is not displayed.
-        if self.fields.iter().rev().skip(1).any(|field| !field.is_code_complete) {
+        // The result of a field inside another field's code is not displayed, nor is a variable being set.
+        let is_variable = self.fields.iter().any(|field| field.code.trim().starts_with("SET "));
+        if is_variable || self.fields.iter().rev().skip(1).any(|field| !field.is_code_complete) {
             return String::new();
         }
-        let shading = groups.iter().copied().chain(paragraph.child("pPr")).find_map(fill).unwrap_or_default();
+        let shading = groups.iter().copied().chain(paragraph.child("pPr")).find_map(fill);
         let [color, highlight] = ["color", "highlight"].map(|name| property(name)?.attribute("val"));
         let is_redacted = matches!(
             (color.as_deref(), highlight.as_deref()),
             (None | Some("auto" | "000000"), Some("black"))
-        ) || color.as_ref() == Some(&shading);
+        ) || color.is_some()
+            && highlight.is_none()
+            && color == shading.clone().or(self.cell_fill.clone());
         let vanish = || self.styles.chain(paragraph).find_map(|it| it.child("rPr")?.child("vanish"));
         if property("vanish").or_else(vanish).is_some_and(is_on) || is_redacted {
             html.extend(self.boxes.drain(boxes..));
@@ -111,13 +113,13 @@ impl Reader<'_> {
             (is_shifted || property("vertAlign").is_some_and(|it| it.has("val", value)))
                 && !html.contains("<span")
         };
-        let is_shaded = is_tint(&shading)
+        let is_shaded = shading.as_deref().is_some_and(is_tint)
             && (self.is_on_page && role == ParagraphRole::Body || property("shd").is_some());
         let is_highlighted = property("highlight").is_some_and(|it| is_on(it) && !it.has("val", "white"));
         let tags = [
             (has("b"), "b"),
             (has("i"), "i"),
-            (is_underlined && html != BLANK, "u"),
+            (property("u").is_some_and(is_underline) && html != BLANK, "u"),
             (has("strike") || has("dstrike"), "s"),
             (is_highlighted || is_shaded, "mark"),
             (height("superscript", 1.0), "sup"),
@@ -127,7 +129,7 @@ impl Reader<'_> {
         // The color of a style is a design choice, but text that was colored by hand may mean something.
         let is_colored = run.child("rPr").and_then(|it| it.setting("color")).is_some_and(is_color)
             || is_highlighted && highlight.as_deref() != Some("yellow")
-            || is_shaded && !shading.starts_with("FFF")
+            || is_shaded && shading.is_some_and(|it| !it.starts_with("FFF"))
             || self.is_on_page && color.is_some_and(|it| it.eq_ignore_ascii_case("ffffff"));
         html +=
             &loss(LossKind::TextColors, is_colored && role == ParagraphRole::Body && !text.trim().is_empty());
@@ -240,6 +242,24 @@ impl Reader<'_> {
         let (url, alt) = (Embed::Picture(name).url(), escape_markup(alt));
         Some(format!(r#"<img src="{url}" alt="{alt}" width="{}">{lost}"#, width.unwrap_or_default()))
     }
+}
+
+fn is_underline(property: &Element) -> bool {
+    property.attribute("val").is_some() && is_on(property)
+}
+
+/// Returns true if a run is underlined, unless it is between underlined words.
+fn is_underlined_alone(run: &Element, paragraph: &Element) -> bool {
+    let is_underlined = |it: &Element| it.find_all("u").into_iter().any(is_underline);
+    let has_words = |it: &&Element| !it.joined_text("t").trim().is_empty();
+    let after = paragraph.children.iter().skip_while(|it| !std::ptr::eq(*it, run));
+    let before = paragraph.children.iter().rev().skip_while(|it| !std::ptr::eq(*it, run));
+    is_underlined(run)
+        && before
+            .filter(has_words)
+            .zip(after.filter(has_words))
+            .next()
+            .is_none_or(|(a, b)| !is_underlined(a) || !is_underlined(b))
 }
 
 /// Returns true if only a wide gap separates two numbers, which a single space would turn into one: `2 300`.

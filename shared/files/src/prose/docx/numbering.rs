@@ -96,9 +96,12 @@ impl Counters {
         let indent = styles
             .chain(paragraph)
             .find_map(|it| left_indent(it).or(left_indent(own).filter(|_| is_numbered(it))));
-        let is_bullet = own.setting("numFmt").as_deref() == Some("bullet") && label != " ";
+        let is_bullet =
+            own.setting("numFmt").as_deref() == Some("bullet") && !matches!(&*label, " " | "\u{f020}");
         let is_hidden = own.child("rPr").is_some_and(|it| it.is_enabled("vanish"));
-        let label = symbols::decode(if is_hidden { "" } else { label.trim() }, &font).replace('□', "☐");
+        let label =
+            symbols::decode(if is_hidden { "" } else { label.trim().trim_matches('\u{f020}') }, &font)
+                .replace('□', "☐");
         Some(ListItem { list, level, indent: indent.unwrap_or(0), label, is_bullet, is_exact })
     }
 }

@@ -8,7 +8,7 @@ use super::crop::Cropper;
 use super::inline::Field;
 use super::numbering::{Counters, ListItem};
 use super::review::{DELETIONS, INSERTIONS, Review};
-use super::styles::{ParagraphRole, Styles, is_color, is_on, left_indent};
+use super::styles::{ParagraphRole, Styles, fill, is_color, is_on, left_indent};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::LossKind;
@@ -56,6 +56,7 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
         fields: Vec::new(),
         boxes: String::new(),
         is_on_page: true,
+        cell_fill: None,
     };
     let parts = [&*main, part("footnotes"), part("endnotes")];
     let revised = reader.convert(parts)?;
@@ -87,6 +88,8 @@ pub(super) struct Reader<'f> {
     pub(super) boxes: String,
     /// False in cells and text boxes, which can have a background of their own.
     pub(super) is_on_page: bool,
+    /// The background of the current cell.
+    pub(super) cell_fill: Option<String>,
 }
 
 /// The HTML generated for paragraphs and tables, along with the elements that have not been closed yet.
@@ -235,11 +238,10 @@ impl Reader<'_> {
             for cell in row.find_all("tc") {
                 let property = |name, key| cell.child("tcPr")?.child(name)?.attribute(key);
                 let span = escape_markup(&property("gridSpan", "val").unwrap_or_default());
+                self.cell_fill = cell.child("tcPr").and_then(fill);
                 let mut content = self.blocks(cell);
-                content += &loss(
-                    LossKind::TextColors,
-                    is_blank(&content) && property("shd", "fill").is_some_and(is_color),
-                );
+                let is_colored = self.cell_fill.take().is_some_and(is_color);
+                content += &loss(LossKind::TextColors, is_colored && is_blank(&content));
                 content += &loss(
                     LossKind::Merges,
                     matches!(&*span, "" | "1") && property("vMerge", "val").as_deref() == Some("restart"),

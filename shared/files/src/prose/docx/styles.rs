@@ -135,8 +135,9 @@ pub(super) fn is_on(property: &Element) -> bool {
 
 /// Returns the `RRGGBB` shading in the properties of a run, paragraph or cell, unless it is white.
 pub(super) fn fill(properties: &Element) -> Option<String> {
-    Some(properties.child("shd")?.attribute("fill")?.to_uppercase())
-        .filter(|it| it != "AUTO" && it != "FFFFFF")
+    let shading = properties.child("shd")?;
+    let name = if shading.has("val", "solid") { "color" } else { "fill" };
+    Some(shading.attribute(name)?.to_uppercase()).filter(|it| it != "AUTO" && it != "FFFFFF")
 }
 
 /// Returns true if an `RRGGBB` color is clearly different from black, white and gray.

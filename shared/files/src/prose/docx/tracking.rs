@@ -8,7 +8,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::time::{Duration, UNIX_EPOCH};
 
-use pulldown_cmark::Event;
+use pulldown_cmark::{Event, Tag};
 use rustidocs_editor::comments::{Comment, CommentLocation, Thread, ThreadState};
 use rustidocs_markdown::{PAGE_BREAK, parse};
 
@@ -88,6 +88,7 @@ impl Tracking {
     /// Removes the marks once the source is final, and remembers their positions.
     pub(in crate::prose) fn take_marks(&mut self, source: &str) -> String {
         let (source, places) = remove_marks(source);
+        let notes = footnote_references(if self.threads.is_empty() { "" } else { &source });
         for (index, thread) in self.threads.iter().enumerate() {
             let [start, middle, end] = marks(index).map(|it| places.get(&it).copied().unwrap_or(usize::MAX));
             if let Some(first) = thread.comments.first().filter(|_| thread.suggestion.is_some()) {
@@ -97,6 +98,9 @@ impl Tracking {
                 self.changes.extend(parts.map(|(start, end, name)| (start, (end, name, byline(first)))));
             }
             if start == usize::MAX || thread.comments.iter().any(|it| !it.text.is_empty()) {
+                // LibreOffice 7.4 cannot open a file with a comment in a footnote.
+                let note = notes.iter().find(|(note, _)| note.contains(&start));
+                let Range { start, end } = note.map_or(start..end, |(_, reference)| reference.clone());
                 self.pending.insert((start, end, index));
             }
         }
@@ -127,7 +131,7 @@ impl Tracking {
     }
 
     /// Adds the tracked change and the comment ranges to the XML of a run.
-    pub(super) fn run(&mut self, mut run: String, source: &Range<usize>) -> String {
+    pub(super) fn run(&mut self, mut run: String, source: &Range<usize>, is_in_note: bool) -> String {
         if source.is_empty() {
             return run;
         }
@@ -139,7 +143,7 @@ impl Tracking {
         }
         let mut xml = self.close_comments(source.start);
         let near = (source.start.saturating_sub(CONTEXT_BYTES_MAX), 0, 0)..(source.end, 0, 0);
-        for (_, end, index) in self.pending.extract_if(near, |it| it.1 > source.start) {
+        for (_, end, index) in self.pending.extract_if(near, |it| it.1 > source.start && !is_in_note) {
             let (thread, first) = (&self.threads[index], self.last_id + 1);
             for comment in thread.comments.iter().filter(|it| !it.text.is_empty()) {
                 self.last_id += 1;
@@ -186,6 +190,19 @@ impl Tracking {
         self.last_id += 1;
         Some((name, format!(r#"w:id="{}" {byline}"#, self.last_id)))
     }
+}
+
+/// Returns the byte ranges of each footnote and of its first reference.
+fn footnote_references(source: &str) -> Vec<(Range<usize>, Range<usize>)> {
+    let (mut notes, mut references) = (Vec::new(), BTreeMap::new());
+    for (event, range) in parse(source) {
+        match event {
+            Event::Start(Tag::FootnoteDefinition(label)) => notes.push((range, label.to_lowercase())),
+            Event::FootnoteReference(label) => _ = references.entry(label.to_lowercase()).or_insert(range),
+            _ => {}
+        }
+    }
+    notes.into_iter().filter_map(|(note, label)| Some((note, references.get(&label)?.clone()))).collect()
 }
 
 fn marks(thread: usize) -> [char; 3] {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::styles::{fill, is_on, is_tint};
+use super::styles::{fill, is_color, is_on, is_tint};
 use crate::element::Element;
 use crate::losses::LossKind;
 use crate::prose::Notes;
@@ -48,6 +48,7 @@ fn is_color_coded(table: &Element) -> bool {
         let fills = Vec::from_iter(row.find_all("tc").iter().map(|cell| fill(cell.child("tcPr")?)));
         let [label, data @ ..] = &fills[..] else { return false };
         tints.extend(data.iter().filter(|it| *it != label).flatten().filter(|it| is_tint(it)).cloned());
-        tints.len() > 1 || data.windows(2).any(|it| it[0] != it[1])
+        let stands_out = data.iter().flatten().any(|it| label.is_none() || is_color(it.clone()));
+        stands_out || tints.len() > 1 || data.windows(2).any(|it| it[0] != it[1])
     })
 }

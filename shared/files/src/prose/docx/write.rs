@@ -315,7 +315,7 @@ impl Writer<'_> {
                 }
             };
             let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look, self.font_size));
-            let run = self.tracking.run(run, source);
+            let run = self.tracking.run(run, source, self.is_in_note);
             self.write_xml(
                 &link.map_or(run.clone(), |link| format!("<w:hyperlink {link}>{run}</w:hyperlink>")),
             );
