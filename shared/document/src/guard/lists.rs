@@ -60,12 +60,8 @@ impl<'a> Lists<'a> {
 
     /// Returns an index for reading list items.
     pub(crate) fn items(&self) -> Items<'_, 'a> {
-        let deletes = self.update.deletes.chunk_by(|a, b| a.id.client == b.id.client);
-        Items {
-            lists: self,
-            blocks: self.update.clients().map(|blocks| (blocks[0].id.client, blocks)).collect(),
-            deletes: deletes.map(|deletes| (deletes[0].id.client, deletes)).collect(),
-        }
+        let blocks = self.update.clients().map(|blocks| (blocks[0].id.client, blocks)).collect();
+        Items { lists: self, blocks, deletes: self.update.deletes_by_client().collect() }
     }
 }
 

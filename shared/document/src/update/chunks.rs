@@ -10,9 +10,9 @@ use shared::limits::MESSAGE_BYTES_MAX;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
-use super::content::{HAS_ORIGIN, ItemContent};
+use super::content::ItemContent;
 use super::parser::{BlockKind, DeleteRange, Id, Update};
-use super::{UpdateLimits, UpdateValidationError, write_deletes, write_numbers};
+use super::{UpdateLimits, UpdateValidationError, write_continuation_header, write_deletes, write_numbers};
 
 /// Maximum size in bytes of a text fragment's header (info byte, two ids and length). The header that
 /// precedes each client's blocks has the same limit.
@@ -96,7 +96,7 @@ impl UpdateChunks {
             let mut out = Vec::new();
             let first = if let Some(letters) = self.begun.take() {
                 let first = letters.id;
-                letters.write_header(&mut out);
+                write_continuation_header(&mut out, letters.info, first, letters.right_origin);
                 self.take_text(letters, room, &mut out)?;
                 first
             } else {
@@ -201,15 +201,6 @@ impl RemainingText {
         reader.number()?;
         let bytes = block.content_at + reader.position()..block.bytes.end;
         Ok((RemainingText { id: block.id, info, right_origin: block.right_origin, bytes }, header))
-    }
-
-    /// Writes the header for text that starts mid-block. Its origin is the preceding character.
-    fn write_header(&self, out: &mut Vec<u8>) {
-        out.push(self.info | HAS_ORIGIN);
-        let origin = Id { clock: self.id.clock - 1, ..self.id };
-        for id in [Some(origin), self.right_origin].into_iter().flatten() {
-            write_numbers(out, [id.client, id.clock.into()]);
-        }
     }
 }
 

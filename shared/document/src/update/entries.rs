@@ -64,9 +64,7 @@ pub fn split<'a>(
             if keys.contains(&key))
     };
     let maps: HashSet<Id> = update.blocks.iter().filter(is_map).map(|block| block.id).collect();
-    let deletes = update.deletes.chunk_by(|one, other| one.id.client == other.id.client);
-    let deletes: HashMap<ClientId, &[DeleteRange]> =
-        deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
+    let deletes: HashMap<_, _> = update.deletes_by_client().collect();
     let (mut rest, mut entries) = (Sections::default(), Vec::new());
     for blocks in update.clients() {
         let deleted = deletes.get(&blocks[0].id.client).copied().unwrap_or_default();

@@ -218,6 +218,15 @@ pub(crate) fn write_numbers(out: &mut Vec<u8>, numbers: impl IntoIterator<Item =
     numbers.into_iter().for_each(|number| write_number(out, number));
 }
 
+/// Writes the header of an item that continues a split block at `id`. Its origin is the preceding edit.
+fn write_continuation_header(out: &mut Vec<u8>, info: u8, id: parser::Id, right_origin: Option<parser::Id>) {
+    out.push(info | content::HAS_ORIGIN);
+    write_numbers(out, [id.client, (id.clock - 1).into()]);
+    if let Some(right) = right_origin {
+        write_numbers(out, [right.client, right.clock.into()]);
+    }
+}
+
 /// Writes the delete set of an update. The ranges must be grouped by client.
 pub(crate) fn write_deletes(out: &mut Vec<u8>, deletes: &[DeleteRange]) {
     let clients = || deletes.chunk_by(|a, b| a.id.client == b.id.client);

@@ -145,6 +145,11 @@ impl<'a> Update<'a> {
         self.blocks.chunk_by(|a, b| a.id.client == b.id.client)
     }
 
+    /// Returns each client's deletions.
+    pub(crate) fn deletes_by_client(&self) -> impl Iterator<Item = (ClientId, &[DeleteRange])> {
+        self.deletes.chunk_by(|a, b| a.id.client == b.id.client).map(|ranges| (ranges[0].id.client, ranges))
+    }
+
     /// Returns a block's content type and a reader over its content. `bytes` is the parsed buffer.
     pub(crate) fn content<'b>(block: &UpdateBlock<'_>, bytes: &'b [u8]) -> (u8, Lib0Reader<'b>) {
         (bytes[block.bytes.start] & content::KIND, Lib0Reader::new(&bytes[block.content_at..block.bytes.end]))
@@ -152,17 +157,17 @@ impl<'a> Update<'a> {
 
     /// Returns the value if the update only writes a single `true` or `false`. `bytes` is the parsed buffer.
     pub fn as_single_bool(&self, bytes: &[u8]) -> Option<bool> {
-        /// The encoding of each boolean value: a count of 1 followed by the lib0 tag.
-        const FLAGS: [([u8; 2], bool); 2] = [([1, 120], true), ([1, 121], false)];
         let [block @ UpdateBlock { kind: BlockKind::Item { content: ItemContent::Values, .. }, .. }] =
             &self.blocks[..]
         else {
             return None;
         };
-        FLAGS
-            .iter()
-            .find(|(encoded, _)| *encoded == bytes[block.content_at..block.bytes.end])
-            .map(|(_, flag)| *flag)
+        // A count of 1 followed by the lib0 tag.
+        match bytes[block.content_at..block.bytes.end] {
+            [1, 120] => Some(true),
+            [1, 121] => Some(false),
+            _ => None,
+        }
     }
 
     /// Returns true if the whole update round-trips through the merge engine unchanged.
@@ -211,10 +216,7 @@ impl<'a> Update<'a> {
             let (first, last) = (blocks.first()?, blocks.last()?);
             Some(ClockRange { client: first.id.client, start: first.id.clock, end: last.end() })
         };
-        let deletes = self
-            .deletes
-            .chunk_by(|a, b| a.id.client == b.id.client)
-            .filter_map(|ranges| ranges.last().map(|last| (last.id.client, last.end())));
+        let deletes = self.deletes_by_client().filter_map(|(client, it)| Some((client, it.last()?.end())));
         UpdateSummary { clocks: self.clients().filter_map(range).collect(), deletes: deletes.collect() }
     }
 }
@@ -304,9 +306,7 @@ impl<'a> Parser<'a> {
         if len == 0 {
             return Err(UpdateValidationError::EmptyBlock);
         }
-        if id.clock.checked_add(len).is_none_or(|end| end > CLOCK_MAX) {
-            return Err(UpdateValidationError::Clock);
-        }
+        end_clock(id.clock, len)?;
         let block = UpdateBlock { id, len, kind, is_exact, bytes: start..self.reader.position(), content_at };
         if block.dependencies().any(|other| other.client == id.client && other.clock >= id.clock) {
             return Err(UpdateValidationError::OwnFuture);
@@ -353,10 +353,7 @@ impl<'a> Parser<'a> {
                 if len == 0 || clock < end {
                     return Err(UpdateValidationError::DeleteOrder);
                 }
-                end = clock
-                    .checked_add(len)
-                    .filter(|end| *end <= CLOCK_MAX)
-                    .ok_or(UpdateValidationError::Clock)?;
+                end = end_clock(clock, len)?;
                 self.weight.add_deletion();
                 if self.keep == Retention::All {
                     self.update.deletes.push(DeleteRange { id: Id { client, clock }, len });
@@ -384,6 +381,10 @@ impl<'a> Parser<'a> {
         }
         Ok(())
     }
+}
+
+fn end_clock(start: u32, len: u32) -> Result<u32, UpdateValidationError> {
+    start.checked_add(len).filter(|end| *end <= CLOCK_MAX).ok_or(UpdateValidationError::Clock)
 }
 
 /// The clients seen so far. The first few are stored inline, because most updates involve only one client.

@@ -13,11 +13,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use shared::protocol::lib0::{Lib0Reader, write_byte_string, write_number};
+use shared::protocol::lib0::{Lib0Reader, write_byte_string};
 
 use super::content::{self, ItemContent};
 use super::parser::{BlockKind, Id, Update, UpdateBlock};
-use super::{UpdateLimits, UpdateValidationError};
+use super::{UpdateLimits, UpdateValidationError, write_continuation_header};
 
 /// Prefix that marks binary as wrapped content.
 pub(super) const MARK: &[u8] = b"\0wrapped\0";
@@ -117,12 +117,13 @@ fn wrap_block(
             _ => drop(ItemContent::read(&mut reader, info)?),
         }
         let held = [&[kind], &bytes[block.content_at + start..block.content_at + reader.position()]].concat();
-        let wrapped_kind = if in_text { content::EMBED } else { content::BINARY };
+        let wrapped_info = info & !content::KIND | if in_text { content::EMBED } else { content::BINARY };
         if clock == 0 {
-            out.push(info & !content::KIND | wrapped_kind);
+            out.push(wrapped_info);
             out.extend_from_slice(place);
-        } else {
-            write_continuation_header(block, clock, info, wrapped_kind, out);
+        } else if let BlockKind::Item { right_origin, .. } = block.kind {
+            let id = Id { clock: block.id.clock + clock, ..block.id };
+            write_continuation_header(out, wrapped_info, id, right_origin);
         }
         if in_text {
             let letters: String = held.into_iter().map(char::from).collect();
@@ -132,17 +133,6 @@ fn wrap_block(
         }
     }
     Ok(u64::from(block.len))
-}
-
-/// Writes the header for a subsequent edit in a block. Its origin is the preceding edit.
-fn write_continuation_header(block: &UpdateBlock<'_>, clock: u32, info: u8, kind: u8, out: &mut Vec<u8>) {
-    let BlockKind::Item { right_origin, .. } = block.kind else { return };
-    out.push(info & !content::KIND | content::HAS_ORIGIN | kind);
-    let origin = Id { clock: block.id.clock + clock - 1, ..block.id };
-    for id in [Some(origin), right_origin].into_iter().flatten() {
-        write_number(out, id.client);
-        write_number(out, u64::from(id.clock));
-    }
 }
 
 fn unwrap_block(
