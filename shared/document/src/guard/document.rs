@@ -204,10 +204,8 @@ impl Document {
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
     pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
-        self.apply_all_with_limits(
-            updates,
-            UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE },
-        )
+        let bounds = UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE };
+        self.apply_all_with_limits(updates, bounds)
     }
 
     fn apply_all_with_limits(
@@ -367,22 +365,15 @@ impl Document {
         self.deletions.take();
         self.text_cache = None;
         let update = self.unwrap_update(update).inspect_err(|_| self.broken = true)?;
-        let walked = Update::parse(&update, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic);
-        let entered = walked.and_then(|walked| {
-            self.structure
-                .record(&walked, &mut { usize::MAX }, &mut RollbackState::default())
-                .map_err(|_| EnginePanic)
+        let entered = Update::parse(&update, UpdateLimits::DOCUMENT).and_then(|walked| {
+            self.structure.record(&walked, &mut { usize::MAX }, &mut RollbackState::default())
         });
-        match entered {
-            Ok(RecordOutcome::New | RecordOutcome::Known) => {
-                self.edited = true;
-                Ok(update)
-            }
-            Ok(RecordOutcome::Missing(_)) | Err(_) => {
-                self.broken = true;
-                Err(EnginePanic)
-            }
+        if !matches!(entered, Ok(RecordOutcome::New | RecordOutcome::Known)) {
+            self.broken = true;
+            return Err(EnginePanic);
         }
+        self.edited = true;
+        Ok(update)
     }
 
     /// Reads the content in a merge engine transaction.
@@ -463,17 +454,15 @@ impl Document {
         let own = self.structure.clock(self.client);
         self.impersonated |=
             walked.blocks.iter().any(|block| block.id.client == self.client && block.end() > own);
-        let fit = match self.structure.record(&walked, &mut bounds.looks, &mut before)? {
-            RecordOutcome::Missing(id) => {
-                let has_room = match bounds.waits {
-                    PendingPolicy::Refuse => true,
-                    PendingPolicy::Keep => self.pending.push(id, update),
-                    PendingPolicy::KeepAll => self.pending.force_push(id, update),
-                };
-                return if has_room { Ok(ApplyOutcome::Waits) } else { Err(UpdateValidationError::NoRoom) };
-            }
-            fit => fit,
-        };
+        let fit = self.structure.record(&walked, &mut bounds.looks, &mut before)?;
+        if let RecordOutcome::Missing(id) = fit {
+            let has_room = match bounds.waits {
+                PendingPolicy::Refuse => true,
+                PendingPolicy::Keep => self.pending.push(id, update),
+                PendingPolicy::KeepAll => self.pending.force_push(id, update),
+            };
+            return if has_room { Ok(ApplyOutcome::Waits) } else { Err(UpdateValidationError::NoRoom) };
+        }
         if fit == RecordOutcome::Known && walked.deletes.is_empty() {
             return Ok(ApplyOutcome::Known);
         }
@@ -494,27 +483,23 @@ impl Document {
             }
             None => wrap(&walked, update, &before.exceptions),
         };
-        match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {
-            Ok(Some(changes)) => {
-                self.wraps |= wrapped.is_some();
-                if fit != RecordOutcome::Known {
-                    self.deletions.take();
-                }
-                self.text_cache.take_if(|cache| {
-                    cleaned.is_some() || cache.apply(&self.structure, &walked, update).is_none()
-                });
-                decoded.push(changes);
-                Ok(match (fit, cleaned) {
-                    (RecordOutcome::New, Some(cleaned)) => ApplyOutcome::Cleaned(cleaned),
-                    (RecordOutcome::New, None) => ApplyOutcome::New,
-                    (RecordOutcome::Known | RecordOutcome::Missing(_), _) => ApplyOutcome::Known,
-                })
-            }
-            Ok(None) | Err(EnginePanic) => {
-                self.structure.remove(&mut before);
-                Err(UpdateValidationError::Engine)
-            }
+        let Ok(Some(changes)) = engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update))
+        else {
+            self.structure.remove(&mut before);
+            return Err(UpdateValidationError::Engine);
+        };
+        self.wraps |= wrapped.is_some();
+        if fit != RecordOutcome::Known {
+            self.deletions.take();
         }
+        self.text_cache
+            .take_if(|cache| cleaned.is_some() || cache.apply(&self.structure, &walked, update).is_none());
+        decoded.push(changes);
+        Ok(match (fit, cleaned) {
+            (RecordOutcome::New, Some(cleaned)) => ApplyOutcome::Cleaned(cleaned),
+            (RecordOutcome::New, None) => ApplyOutcome::New,
+            (RecordOutcome::Known | RecordOutcome::Missing(_), _) => ApplyOutcome::Known,
+        })
     }
 
     /// Applies pending updates that are no longer blocked. Invalid updates are dropped, just as they would be
@@ -522,11 +507,9 @@ impl Document {
     fn admit_pending(&mut self, decoded: &mut Vec<yrs::Update>) {
         // The update was already queued, so there is always room for it.
         let mut bounds = UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE };
-        while !self.pending.is_empty() {
-            let structure = &self.structure;
-            let Some(update) = self.pending.take_ready(|id| id.clock < structure.clock(id.client)) else {
-                return;
-            };
+        while !self.pending.is_empty()
+            && let Some(update) = self.pending.take_ready(|id| id.clock < self.structure.clock(id.client))
+        {
             let _ = self.admit(&update, &mut bounds, decoded);
         }
     }

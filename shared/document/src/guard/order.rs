@@ -123,9 +123,7 @@ impl Order {
         looks: &mut usize,
     ) -> Result<(), OrderRejection> {
         let author = self.numbers.get(&entry.id.client).copied();
-        if let Some(author) = author
-            && self.extend(author, entry)
-        {
+        if author.is_some_and(|author| self.extend(author, entry)) {
             return Ok(());
         }
         let left = self.neighbor(entry.origin)?;

@@ -46,10 +46,8 @@ pub fn rebuild(
         if document.snapshot().is_ok() {
             return Ok(RebuildOutcome { document, culprits });
         }
-        match first_to_corrupt_snapshot(options, client, snapshot, updates, &culprits)? {
-            Some(at) => culprits.push(at),
-            None => return Err(UpdateValidationError::Engine),
-        }
+        let culprit = first_to_corrupt_snapshot(options, client, snapshot, updates, &culprits)?;
+        culprits.push(culprit.ok_or(UpdateValidationError::Engine)?);
     }
 }
 
