@@ -52,10 +52,9 @@ pub(crate) fn write_update(
             let view = RichTextView::from_roots(tree, &roots)?;
             let types = view.end_types(range).ok_or_else(several_blocks)?;
             roots.retain(|root| path_to(&root.shared, types[0]).is_some());
-            roots
-                .iter()
-                .find(|it| choice.root.as_ref().is_none_or(|name| name == it.name))
-                .ok_or_else(several_blocks)?;
+            if !roots.iter().any(|it| choice.root.as_ref().is_none_or(|name| name == it.name)) {
+                return Err(several_blocks());
+            }
             ends = Some((view, types));
         }
         let root = choose_root(tree, roots, choice, is_other_content)?;
@@ -99,11 +98,10 @@ fn choose_root<'a>(
         return Err(RichTextError::invalid(format!("There is rich text in {names}. Specify the `root`.")));
     }
     if let Some(root) = roots.pop() {
-        let reason = format!("This is a {} document.", root.dialect.name());
-        return editor
-            .is_none_or(|it| it == root.dialect)
-            .then_some(root)
-            .ok_or(RichTextError::invalid(reason));
+        if editor.is_some_and(|it| it != root.dialect) {
+            return Err(RichTextError::invalid(format!("This is a {} document.", root.dialect.name())));
+        }
+        return Ok(root);
     }
     if is_other_content && (name.is_none() || tree.root(crate::text::CONTENT).has_text()) {
         return Err(RichTextError::NotRichText);

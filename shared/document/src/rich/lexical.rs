@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::encode::NewChild;
 use super::node::{RichTextMark, RichTextNode};
+use super::schema::{BLOCKS, LISTS};
 use super::{MARK_BYTES, prosemirror};
 use crate::text::contents::formats::ByteBudget;
 use crate::text::contents::plain_text::LEXICAL_INLINE;
@@ -60,10 +61,9 @@ fn text_format(text: &tree::TypeNode<'_>, budget: &ByteBudget) -> u64 {
 
 fn marks(format: u64, href: Option<&str>, budget: &ByteBudget) -> Vec<RichTextMark> {
     let formats = FORMATS.iter().enumerate().filter(|(bit, _)| format >> bit & 1 == 1);
-    let formats = formats.map(|(_, kind)| RichTextMark { kind: (*kind).to_owned(), attrs: None });
+    let formats = formats.map(|(_, kind)| RichTextMark::new(kind, None));
     let href = href.filter(|href| budget.take(MARK_BYTES + href.len()));
-    let link =
-        href.map(|href| RichTextMark { kind: "link".to_owned(), attrs: Some(json!({ "href": href })) });
+    let link = href.map(|href| RichTextMark::new("link", Some(json!({ "href": href }))));
     formats.chain(link).collect()
 }
 
@@ -128,11 +128,7 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
 fn wrap_in_paragraphs(content: Vec<RichTextNode>) -> Vec<RichTextNode> {
     let (mut blocks, mut line) = (Vec::new(), Vec::new());
     for node in content {
-        let is_block = is_list(&node)
-            || matches!(
-                &*node.kind,
-                "paragraph" | "heading" | "blockquote" | "codeBlock" | "table" | "horizontalRule"
-            );
+        let is_block = is_list(&node) || BLOCKS.contains(&&*node.kind) || node.kind == "horizontalRule";
         if is_block && !line.is_empty() {
             blocks.push(RichTextNode::new("paragraph", std::mem::take(&mut line)));
         }
@@ -168,7 +164,7 @@ fn items(content: Vec<RichTextNode>, are_tasks: bool) -> Vec<RichTextNode> {
 }
 
 fn is_list(node: &RichTextNode) -> bool {
-    matches!(node.kind.as_str(), "bulletList" | "orderedList" | "taskList")
+    LISTS.contains(&node.kind.as_str())
 }
 
 /// Converts validated blocks to shared types.

@@ -98,6 +98,10 @@ impl RichTextNode {
 }
 
 impl RichTextMark {
+    pub(super) fn new(kind: &str, attrs: Option<Value>) -> RichTextMark {
+        RichTextMark { kind: kind.to_owned(), attrs }
+    }
+
     /// Returns the value of an attribute, or null if it is not set.
     pub(super) fn attr(&self, key: &str) -> &Value {
         self.attrs.as_ref().map_or(&Value::Null, |attrs| &attrs[key])

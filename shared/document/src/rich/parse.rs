@@ -113,16 +113,13 @@ impl Builder {
                         "The link to {href:.40} is unsafe or too long."
                     )));
                 }
-                self.marks.push((
-                    name.into(),
-                    RichTextMark { kind: "link".into(), attrs: Some(json!({ "href": href })) },
-                ));
+                self.marks.push((name.into(), RichTextMark::new("link", Some(json!({ "href": href })))));
             }
             // Google Docs wraps everything in this.
             "b" if attribute("style").is_some_and(|it| it.contains("font-weight:normal")) => {}
             "a" | "span" | "label" => {}
             _ if let Some(kind) = mark_kind(name) => {
-                self.marks.push((name.into(), RichTextMark { kind: kind.into(), attrs: None }))
+                self.marks.push((name.into(), RichTextMark::new(kind, None)))
             }
             _ if CONTAINERS.split(' ').any(|it| it == name) => self.end_line(),
             _ => return Err(RichTextError::invalid(format!("Rich text cannot represent <{name:.40}>."))),

@@ -56,10 +56,7 @@ fn read_text(text: &tree::TypeNode<'_>, budget: &ByteBudget, nodes: &mut Vec<Ric
                 let marks = active
                     .values()
                     .take_while(|(name, value)| budget.take(MARK_BYTES + name.len() + value.len()))
-                    .map(|(name, value)| RichTextMark {
-                        kind: strip_hash(name).into(),
-                        attrs: Some(json::parse(value)),
-                    });
+                    .map(|(name, value)| RichTextMark::new(strip_hash(name), Some(json::parse(value))));
                 nodes.push(RichTextNode::from_text(letters, marks.collect()));
             }
             _ => {}

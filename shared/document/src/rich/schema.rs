@@ -26,9 +26,9 @@ const NAME_CHARS_MAX: usize = 40;
 // BlockNote's wrapper nodes take two nesting levels for each level of content.
 const _: () = assert!(2 * DEPTH_MAX + 4 <= shared::limits::UPDATE_NESTING_MAX);
 
-const LISTS: [&str; 3] = ["bulletList", "orderedList", "taskList"];
+pub(super) const LISTS: [&str; 3] = ["bulletList", "orderedList", "taskList"];
 /// The names of the block types that every dialect accepts, excluding lists.
-const BLOCKS: [&str; 5] = ["paragraph", "heading", "codeBlock", "blockquote", "table"];
+pub(super) const BLOCKS: [&str; 5] = ["paragraph", "heading", "codeBlock", "blockquote", "table"];
 const MARKS: [&str; 6] = ["bold", "italic", "strike", "underline", "code", "link"];
 /// BlockNote-specific block types that contain text.
 const BLOCKNOTE_LINES: [&str; 5] =

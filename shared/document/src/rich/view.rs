@@ -115,10 +115,8 @@ impl RichTextView {
                 .filter(|at| old[*at].contains(char::is_alphanumeric));
             let removed: HashMap<_, _> = removed.map(|at| (old[at], style(at))).collect();
             for step in changes {
-                if new[step.new_range()]
-                    .iter()
-                    .any(|word| removed.get(word).is_some_and(|it| *it != style(step.old_range().start)))
-                {
+                let changes_style = |old_style: &Option<Id>| *old_style != style(step.old_range().start);
+                if new[step.new_range()].iter().filter_map(|word| removed.get(word)).any(changes_style) {
                     return Err(RichTextError::invalid(
                         "Moved words would lose their formatting. Use `replace_block`.",
                     ));
@@ -154,12 +152,8 @@ impl RichTextView {
                 if units.start > run.units.start { Some(run.id_at(units.start - 1)) } else { run.between.0 };
             let right =
                 if units.start < run.units.end { Some(run.id_at(units.start)) } else { run.between.1 };
-            encode::insert(
-                out,
-                Parent::Type(run.parent),
-                (left, right),
-                &[NewChild::Letters(text.to_owned())],
-            );
+            let letters = NewChild::Letters(text.to_owned());
+            encode::insert(out, Parent::Type(run.parent), (left, right), &[letters]);
             node_at(unit).inspect(|node| lengths[*node] += text.len());
         }
         let mut unit = units.start;
@@ -220,22 +214,18 @@ impl RichTextView {
         self.separate(node);
         let mut style = parent;
         for (index, block) in blocks.iter().enumerate() {
+            let id = block.id;
             let (start, (kind, mut content)) = (self.text.len_utf16(), Update::content(block, tree.bytes));
-            if kind != STRING && !tree.items.is_deleted(block.id) {
-                style = block.id;
+            if kind != STRING && !tree.items.is_deleted(id) {
+                style = id;
             }
             match kind {
-                _ if tree.items.is_deleted(block.id) => {}
+                _ if tree.items.is_deleted(id) => {}
                 STRING => self.text.splice(self.text.len(), 0, content.text().unwrap_or_default()),
                 TYPE if let Some(child) = types.next() => {
                     if child.kind == MAP && child.lexical_type() != Some("linebreak") {
                         let properties = prosemirror::attributes(child, &ByteBudget::with_limit(0));
-                        self.nodes.push(LexicalText {
-                            id: block.id,
-                            parent,
-                            properties,
-                            units: start..start,
-                        });
+                        self.nodes.push(LexicalText { id, parent, properties, units: start..start });
                     } else {
                         self.add(tree, child, is_code(node) && node.kind != XML_TEXT);
                     }
@@ -254,15 +244,7 @@ impl RichTextView {
             }
             let left = blocks[..index].last().map(|it| Id { clock: it.end() - 1, ..it.id });
             let between = (left, blocks.get(index + 1).map(|it| it.id));
-            self.runs.push(Run {
-                first: block.id,
-                len: block.len,
-                units,
-                parent,
-                between,
-                style,
-                is_multiline,
-            });
+            self.runs.push(Run { first: id, len: block.len, units, parent, between, style, is_multiline });
         }
         self.separate(node);
     }
