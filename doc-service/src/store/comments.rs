@@ -16,7 +16,6 @@ use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::{Duration, now_ms};
 use serde_json::json;
-use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
@@ -342,7 +341,7 @@ fn awaited_users<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&
 }
 
 fn commented_key(person: &str) -> String {
-    format!("docs:commented:{:x}", Sha1::digest(person))
+    format!("docs:commented:{}", history::digest(person))
 }
 
 fn object_name(meta: &Meta) -> String {

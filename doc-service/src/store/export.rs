@@ -20,8 +20,9 @@ use crate::store::catalog::CatalogError;
 /// calculation time limit.
 pub const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Permits for concurrent calculations.
-static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condvar::new() };
+/// Number of running calculations.
+static CALCULATIONS: Mutex<usize> = Mutex::new(0);
+static CALCULATION_ENDED: Condvar = Condvar::new();
 
 /// Maximum number of concurrent client exports. One calculation permit is reserved for saving.
 const TURNS_MAX: usize = CALCULATIONS_MAX - 1;
@@ -139,7 +140,7 @@ impl WorkbookState {
         if !has_formulas(&self.workbook) {
             return Ok(Arc::default());
         }
-        let _permit = CALCULATIONS.acquire(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
+        let _permit = Permit::acquire().ok_or(ExportError::NotComputed)?;
         let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
         evaluator.load(&self.workbook);
         evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
@@ -210,32 +211,26 @@ impl ExportLimiter {
     }
 }
 
-/// Limits concurrent calculations.
-struct Permits {
-    taken: Mutex<usize>,
-    given_back: Condvar,
-}
-
 /// Permit for one calculation.
-struct Permit(&'static Permits);
+struct Permit;
 
-impl Permits {
-    /// Waits for a permit until the given timeout expires.
-    fn acquire(&'static self, at_most: Duration) -> Option<Permit> {
-        let mut taken = self.taken.lock();
+impl Permit {
+    /// Waits for a permit until [`COMPUTE_DEADLINE`] expires.
+    fn acquire() -> Option<Permit> {
+        let mut taken = CALCULATIONS.lock();
         let all_taken = |taken: &mut usize| *taken >= CALCULATIONS_MAX;
-        if self.given_back.wait_while_for(&mut taken, all_taken, at_most).timed_out() {
+        if CALCULATION_ENDED.wait_while_for(&mut taken, all_taken, COMPUTE_DEADLINE).timed_out() {
             return None;
         }
         *taken += 1;
-        Some(Permit(self))
+        Some(Permit)
     }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        *self.0.taken.lock() -= 1;
-        self.0.given_back.notify_one();
+        *CALCULATIONS.lock() -= 1;
+        CALCULATION_ENDED.notify_one();
     }
 }
 

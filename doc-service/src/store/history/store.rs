@@ -257,16 +257,12 @@ impl Store {
     /// in case the directory was unmounted in between.
     async fn request<T>(&self, work: impl Future<Output = Result<T, String>>) -> Result<T, CatalogError> {
         let check = || async {
-            if self.is_verified.load(Ordering::Relaxed) {
-                Ok(())
-            } else {
-                self.check_marker().await.map(drop)
-            }
+            if self.is_verified.load(Ordering::Relaxed) { Ok(0) } else { self.check_marker().await }
         };
         let checked = async {
             check().await?;
             let done = work.await?;
-            check().await.map(|()| done)
+            check().await.map(|_| done)
         };
         let done = checked.await;
         match (self.is_away.swap(done.is_err(), Ordering::Relaxed), &done) {

@@ -88,9 +88,8 @@ impl HistoryStore {
             keep_deleted,
             version,
         };
-        self.store
-            .put(&object_name(&trashed), serde_json::to_vec(&trashed).map_err(CatalogError::corrupt)?.into())
-            .await
+        let json = serde_json::to_vec(&trashed).map_err(CatalogError::corrupt)?;
+        self.store.put(&object_name(&trashed), json.into()).await
     }
 
     /// Lists the trashed documents that match `is_wanted`, most recently deleted first, optionally filtered

@@ -109,9 +109,8 @@ impl HistoryStore {
             }
         }
         for (from, to, entries) in runs {
-            self.store
-                .put(&format!("{folder}/{}", HistoryPart::Edits { from, to }), part::encode(&entries))
-                .await?;
+            let edits = HistoryPart::Edits { from, to };
+            self.store.put(&format!("{folder}/{edits}"), part::encode(&entries)).await?;
         }
         Ok(())
     }
@@ -120,10 +119,8 @@ impl HistoryStore {
         let (MetaLookup::Document(meta), parts) = self.pending_parts(id).await? else { return Ok(()) };
         if !parts.is_empty() {
             self.put_all(&history_dir(id.as_str(), meta.created), &parts).await?;
-            let forget = parts
-                .keys()
-                .map(HistoryPart::to_string)
-                .fold(Command::new("HDEL").key(id.history_key()), Command::arg);
+            let names = parts.keys().map(HistoryPart::to_string);
+            let forget = names.fold(Command::new("HDEL").key(id.history_key()), Command::arg);
             self.client.call(forget.idempotent()).await?;
         }
         Ok(())

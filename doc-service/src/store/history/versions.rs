@@ -137,10 +137,8 @@ impl Timeline<'_> {
 
 impl EntrySummary {
     /// Returns `None` for an entry that changes nothing.
-    fn from_entry(
-        kind: DocumentKind,
-        LogEntry { id, update: bytes, author }: &LogEntry,
-    ) -> Option<EntrySummary> {
+    fn from_entry(kind: DocumentKind, entry: &LogEntry) -> Option<EntrySummary> {
+        let LogEntry { id, update: bytes, author } = entry;
         let update = Update::parse(bytes, UpdateLimits::DOCUMENT).ok()?;
         let deleted: u64 = update.deletes.iter().map(|delete| u64::from(delete.len)).sum();
         let impact = if update.blocks.is_empty() && deleted == 0 {
@@ -153,11 +151,10 @@ impl EntrySummary {
             }
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
+        } else if kind == DocumentKind::Sheet {
+            update.as_single_bool(bytes).map_or(Impact::Small, Impact::Flag)
         } else {
-            update
-                .as_single_bool(bytes)
-                .filter(|_| kind == DocumentKind::Sheet)
-                .map_or(Impact::Small, Impact::Flag)
+            Impact::Small
         };
         Some(EntrySummary { id: *id, author: Author::decode(author), impact })
     }
