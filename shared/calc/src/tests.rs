@@ -407,7 +407,7 @@ fn handles_long_cycles_and_dependency_chains_in_any_direction() {
 #[test]
 fn criteria_match_the_same_cells_however_they_are_written() {
     let mut fixture = Fixture::new();
-    let cells = "1:45|12:00|10%|5|'5|2024-03-01|'2024-03-01|tea|teapot||#1|'1.2.3|'1:45|TRUE|=NA()|a~b";
+    let cells = "1:45|12:00|10%|5|'5|2024-03-01|'2024-03-01|tea|teapot||#1!|'1.2.3|'1:45|TRUE|=NA()|a~b";
     for (row, typed) in (1..).zip(cells.split('|')) {
         fixture.put(FIRST_SHEET, &format!("A{row}"), typed);
         fixture.put(FIRST_SHEET, &format!("B{row}"), &(1 << row).to_string());
@@ -426,7 +426,7 @@ fn criteria_match_the_same_cells_however_they_are_written() {
         ("2024-03-01", &[6, 7]),
         ("TEA", &[8]),
         ("tea*", &[8, 9]),
-        ("#1", &[11]),
+        ("#1!", &[11]),
         ("1.2.3", &[12]),
         ("true", &[14]),
         ("#N/A", &[15]),

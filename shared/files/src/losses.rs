@@ -142,7 +142,7 @@ pub enum LossKind {
     Numbering,
     /// Headings and tables inside table cells. Their text is kept.
     CellBlocks,
-    /// The rows and columns of tables that were taken for page layout.
+    /// The rows and columns of tables that were treated as page layout.
     LayoutTables,
     /// Cropping that could not be applied to an image.
     Cropping,

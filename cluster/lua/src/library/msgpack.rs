@@ -92,8 +92,8 @@ fn write_number(value: f64, out: &mut Vec<u8>) {
     }
 }
 
-/// Unpacks MessagePack data. Returns all values or, if `limit` is not 0, the next offset followed by up to
-/// `limit` values.
+/// Unpacks MessagePack data. Returns all values if both arguments are 0, and otherwise the next offset
+/// followed by up to `limit` values.
 fn unpack(state: &mut State, limit: i64, offset: i64) -> Result<u32> {
     let packed = state.check_string(1)?;
     heap::reserve(state, packed.len())?;

@@ -30,7 +30,7 @@ const SPLITS: [[&str; 5]; 10] = [
     [r#"OR(_c="TRUE",_c="FALSE")"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
     ["LEN(_b)=1", "_a", "0", "0", "0"],
     [r#"OR(ISNUMBER(FIND("*",_c)),ISNUMBER(FIND("?",_c)))"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
-    [r##"AND(LEFT(_c)="#",OR(RIGHT(_c)="!",_c="#N/A"))"##, "_a", "0", "0", "0"],
+    [r##"COUNT(FIND(" "&_c&" "," #N/A #REF! #VALUE! #DIV/0! #NUM! #SPILL! #CALC! "))"##, "_a", "0", "0", "0"],
     // `<>x` matches cells that do not start with x, and cells that have more text after x.
     [r#"_b="<>""#, r#"_b&_e&"*""#, "1", r#""="&_e&"?*""#, r#""<>""#],
     ["TRUE", "LEFT(_b)&_c", "1", r#""="&_c"#, r#""<>""#],
@@ -111,7 +111,9 @@ impl Rewriter {
         let many: Vec<usize> =
             (0..pairs.len()).filter(|at| self.shape(&pairs[*at].1) != ValueShape::One).collect();
         if many.is_empty() {
-            let suspect = Vec::from_iter((0..pairs.len()).filter(|at| !is_always_correct(&pairs[*at].1)));
+            let mut suspect = Vec::from_iter((0..pairs.len()).filter(|at| !is_always_correct(&pairs[*at].1)));
+            // Criteria with a visible operator are the most likely to need one of the corrections.
+            suspect.sort_by_key(|at| static_type(&pairs[*at].1) != StaticType::Short);
             if suspect.is_empty() {
                 return Ok(self.call(goal, values, &pairs));
             }

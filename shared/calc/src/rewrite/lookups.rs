@@ -215,7 +215,8 @@ impl Rewriter {
             let date =
                 r#"IFERROR(LEFT(_a,LEN(TEXTBEFORE(TEXTBEFORE(SUBSTITUTE(_a,"T"," "),":")," ",-1))),_a)"#;
             let time = "IF(LEN(_b)<LEN(_a),MID(_a,LEN(_b)+2,99)*1,0)";
-            let numeric = r#"IF(COUNT(_b&""),NA(),IFERROR(_b*1,VALUE(_b&"/"&YEAR(TODAY()))))"#;
+            let numeric =
+                r#"IF(COUNT(FIND(".",_b)),NA(),IFERROR(DATEVALUE(_b)*0+_b,VALUE(_b&"/"&YEAR(TODAY()))))"#;
             let name = rewriter.templates.variable();
             let parts = [text[0].clone(), name.clone(), rewriter.date_with_month_name(&name)];
             let sum = rewriter.fill(&format!("LET(_b,{date},IFERROR(_c,{numeric})+{time})"), &parts);

@@ -328,6 +328,7 @@ fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
         (format!("<p>«Cost»{}</p>", field("", "DATE", "")), "fields"),
         ("<p>«Cost»<fldSimple instr='SEQ Table'/></p>".into(), "numbering"),
         (format!("{a}<sectPr><lnNumType countBy='1'/></sectPr>"), "numbering"),
+        (format!("<p>«Cost»{}</p>", field("", "=", &field("", "REF a", "«3»"))), "fields"),
         ("<p>«Cost»<subDoc id='x'/></p>".into(), "objects"),
     ] {
         let places = if code.is_empty() { json!({}) } else { json!({ code: ["Cost"] }) };
@@ -348,6 +349,11 @@ fn blanks_gaps_and_fields_read_as_they_do_in_word() {
         (&field("", "IF", &greeting), "Ms"),
         (&(field("", "SET x 5", "«5»") + "«a»"), "a"),
         (&"«Net»«   »«cost»".replace('«', "<r><rPr><u val='single'/></rPr><t>"), "<u>Net cost</u>"),
+        ("«git log ^3f9a1c»", r"git log \^3f9a1c"),
+        (
+            "<pPr><shd fill='000000'/></pPr><r><rPr><color val='000000'/><shd fill='FFFFFF'/></rPr><t>a</t></r>",
+            "a",
+        ),
         (&field("", "TOC", ""), "[TOC]"),
         (&field("", r"REF b \h", "«above»"), "[above](#plan)"),
     ] {

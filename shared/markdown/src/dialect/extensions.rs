@@ -265,6 +265,7 @@ fn block_id_start(source: &str, end: usize) -> Option<usize> {
     let [digits, letters] =
         [u8::is_ascii_digit, u8::is_ascii_lowercase].map(|is| id.bytes().filter(is).count());
     let ends_line = source[end..].chars().next().is_none_or(|it| it == '\n');
+    let ends_line = ends_line || source[end..].trim_start_matches(' ').starts_with('|');
     (ends_line && digits > 0 && letters > 0 && digits + letters == id.len()).then_some(before.len())
 }
 

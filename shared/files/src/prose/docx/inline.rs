@@ -81,23 +81,28 @@ impl Reader<'_> {
         let boxes = self.boxes.len();
         let mut html: String =
             run.children.iter().filter_map(|child| self.run_content(child, &font)).collect();
-        if text.trim().is_empty() && (text.len() > 2 || html == "\t") && is_underlined_alone(run, paragraph) {
+        if (html.chars().count() > 2 || html.contains('\t'))
+            && html.trim().is_empty()
+            && is_underlined_alone(run, paragraph)
+        {
             html = BLANK.to_owned();
         }
-        self.fields.iter_mut().for_each(|field| field.has_result |= !html.is_empty());
         // The result of a field inside another field's code is not displayed, nor is a variable being set.
         let is_variable = self.fields.iter().any(|field| field.code.trim().starts_with("SET "));
         if is_variable || self.fields.iter().rev().skip(1).any(|field| !field.is_code_complete) {
+            self.fields.last_mut().into_iter().for_each(|field| field.has_result = true);
             return String::new();
         }
-        let shading = groups.iter().copied().chain(paragraph.child("pPr")).find_map(fill);
+        self.fields.iter_mut().for_each(|field| field.has_result |= !html.is_empty());
+        let shaded =
+            groups.iter().copied().chain(paragraph.child("pPr")).find(|it| it.child("shd").is_some());
+        let (shading, background) = (shaded.and_then(fill), shaded.map_or(self.cell_fill.clone(), fill));
         let [color, highlight] = ["color", "highlight"].map(|name| property(name)?.attribute("val"));
         let is_redacted = matches!(
             (color.as_deref(), highlight.as_deref()),
             (None | Some("auto" | "000000"), Some("black"))
-        ) || color.is_some()
-            && highlight.is_none()
-            && color == shading.clone().or(self.cell_fill.clone());
+        ) || highlight.is_none()
+            && color.as_ref().is_some_and(|it| Some(it.to_uppercase()) == background);
         let vanish = || self.styles.chain(paragraph).find_map(|it| it.child("rPr")?.child("vanish"));
         if property("vanish").or_else(vanish).is_some_and(is_on) || is_redacted {
             html.extend(self.boxes.drain(boxes..));

@@ -4,7 +4,8 @@
 //!
 //! - `read`: imports paragraphs, lists and tables. `inline`: their content. `review`: comments and changes.
 //! - `styles`, `numbering`, `math`, `symbols`: what the file's styles, lists, equations and fonts mean.
-//! - `crop`: cuts images to the part that the file shows. `unsupported`: reports what Markdown cannot express.
+//! - `crop`: cuts images to the part that the file shows.
+//! - `unsupported`: reports what Markdown cannot express.
 //! - `write`: exports a document, using the styles in `styles.xml`. `tracking`: its comments and changes.
 
 mod crop;

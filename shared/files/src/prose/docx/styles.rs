@@ -135,7 +135,7 @@ pub(super) fn is_on(property: &Element) -> bool {
 
 /// Returns the `RRGGBB` shading in the properties of a run, paragraph or cell, unless it is white.
 pub(super) fn fill(properties: &Element) -> Option<String> {
-    let shading = properties.child("shd")?;
+    let shading = properties.child("shd").filter(|it| is_on(it))?;
     let name = if shading.has("val", "solid") { "color" } else { "fill" };
     Some(shading.attribute(name)?.to_uppercase()).filter(|it| it != "AUTO" && it != "FFFFFF")
 }

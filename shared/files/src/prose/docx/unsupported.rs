@@ -11,16 +11,17 @@ use crate::prose::Notes;
 pub(super) fn report(root: &Element, imported: &mut Notes) {
     let (text, has_notes) = (root.joined_text("t"), !root.find_all("footnoteReference").is_empty());
     // Each element comes with the innermost paragraph, row, table or form control around it.
-    let mut pending = vec![(root, root)];
+    let (mut pending, mut reported) = (vec![(root, root)], BTreeSet::new());
     while let Some((element, outer)) = pending.pop() {
         let place = if matches!(element.name(), "p" | "tr" | "tbl" | "sdt") { element } else { outer };
         pending.extend(element.children.iter().rev().map(|child| (child, place)));
-        let says_more = |name| element.attribute(name).is_some_and(|it| !text.contains(it.trim()));
+        let says_more =
+            |name, text: &str| element.attribute(name).is_some_and(|it| !text.contains(it.trim()));
         let is_custom = |(name, default)| element.setting(name).is_some_and(|it| it != default);
         let numbering = [("numFmt", "decimal"), ("numStart", "1"), ("numRestart", "continuous")];
         let kind = match element.name() {
-            "tblCaption" | "tblDescription" if says_more("val") => LossKind::Descriptions,
-            "hyperlink" if says_more("tooltip") => LossKind::Descriptions,
+            "tblCaption" | "tblDescription" if says_more("val", &text) => LossKind::Descriptions,
+            "hyperlink" if says_more("tooltip", &element.joined_text("t")) => LossKind::Descriptions,
             "showingPlcHdr" if is_on(element) => LossKind::Placeholders,
             "bdr" | "em" | "tl2br" | "tr2bl" if is_on(element) => LossKind::Markings,
             "altChunk" | "contentPart" | "subDoc" => LossKind::Objects,
@@ -37,7 +38,9 @@ pub(super) fn report(root: &Element, imported: &mut Notes) {
             "tbl" if is_color_coded(element) => LossKind::TextColors,
             _ => continue,
         };
-        imported.record_loss(kind, &place.find_all("p").first().unwrap_or(&place).joined_text("t"));
+        if reported.insert((kind, std::ptr::from_ref(place))) {
+            imported.record_loss(kind, &place.find_all("p").first().unwrap_or(&place).joined_text("t"));
+        }
     }
 }
 

@@ -101,7 +101,10 @@ impl HtmlWriter {
             let escape =
                 |html: String, it| html.replace(&format!("{it}{it}"), &format!("{it}{BACKSLASH}{it}"));
             let signs = |word: &str| if look.is_code || word.contains("://") { "" } else { "=%" };
-            let html = escape_text(words);
+            let mut html = escape_text(words);
+            // A last word like `^3f9a1c` would be hidden as a block id.
+            let caret = html.rfind('^').filter(|at| html.len() - at == "^3f9a1c".len() && !look.is_code);
+            caret.inspect(|at| html.insert_str(*at, BACKSLASH));
             let words = html.split_inclusive(' ').map(|it| signs(it).chars().fold(it.to_owned(), escape));
             self.write(&words.collect::<String>(), look);
             self.space = if text.ends_with(is_space) { " " } else { "" };
