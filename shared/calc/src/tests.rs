@@ -489,3 +489,15 @@ fn wildcards_match_line_breaks_and_other_functions_still_see_them() {
         assert_eq!(fixture.displayed("B1"), result, "{formula}");
     }
 }
+
+#[test]
+fn criteria_compare_fifteen_digits() {
+    let mut fixture = Fixture::new();
+    for number in ["8:00", "16:00", "=46000+1/3", "=-200/3", "=1.1+2.2", "123456789012345"] {
+        fixture.put(FIRST_SHEET, "A1", number);
+        fixture.put(FIRST_SHEET, "A2", "=A1+ABS(A1)*1E-14");
+        let counts = ["<", "<=", "=", "<>", ">=", ">"].map(|it| format!("COUNTIF(A1:A2,\"{it}\"&A1)"));
+        fixture.put(FIRST_SHEET, "B1", &format!("={}", counts.join("&")));
+        assert_eq!(fixture.displayed("B1"), "011121", "{number}");
+    }
+}

@@ -14,32 +14,38 @@ use super::{RewriteResult, Rewriter, Unsupported};
 /// Maximum number of corrections in one function. Each one doubles the size of the formula.
 const CORRECTIONS_MAX: usize = 4;
 
-/// Each row has a condition, the main criterion, the sign of the correction, and the two criteria that select
+/// Each row has a condition, the main criterion, the sign of the correction, and up to three criteria for
 /// the cells to add or subtract. The first row whose condition is true applies.
 ///
 /// `_a` is the criterion, `_b` its operator, `_c` its operand, `_d` the operand as a number if it is one, and
 /// `_e` the operand with tildes escaped. `COUNT(_c&"")` is 1 for a number without any formatting.
-const SPLITS: [[&str; 5]; 10] = [
+const SPLITS: [&str; 11] = [
     // `=` alone matches empty cells, but not empty text.
-    [r#"_c="""#, "_a", r#"-IFERROR(_b="=",0)"#, r#""*""#, "_b"],
+    r#"_c="" | _a | -IFERROR(_b="=",0) | "*" | _b"#,
+    // `"="&A1` has 15 digits, and must still match A1.
+    r#"AND(COUNT(_c&"",FIND(".",_c))=2,OR(_b="=",_b="<>")) | _a | IF(_b="=",1,-1) | ">="&_c | "<="&_c | "<>"&_c"#,
     // `<>5` must not match the text `5`.
-    [r#"COUNT(_c&"")"#, "_a", r#"-(_b="<>")"#, r#""*""#, "_c"],
+    r#"COUNT(_c&"") | _a | -(_b="<>") | "*" | _c"#,
     // `1:45` matches both the time and the text. Wildcards force a comparison as text.
-    ["ISNUMBER(_d)", "_b&_d", r#"OR(_b="",_b="=")-(_b="<>")"#, r#"_c&"*""#, r#""<>"&_c&"?*""#],
-    [r#"OR(_b="",_b="=")"#, "_a", "0", "0", "0"],
-    [r#"OR(_c="TRUE",_c="FALSE")"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
-    ["LEN(_b)=1", "_a", "0", "0", "0"],
-    [r#"OR(ISNUMBER(FIND("*",_c)),ISNUMBER(FIND("?",_c)))"#, "_a", r#"IF(_b="<>",0,#N/IMPL!)"#, "0", "0"],
-    [r##"COUNT(FIND(" "&_c&" "," #N/A #REF! #VALUE! #DIV/0! #NUM! #SPILL! #CALC! "))"##, "_a", "0", "0", "0"],
+    r#"ISNUMBER(_d) | _b&_d | OR(_b="",_b="=")-(_b="<>") | _c&"*" | "<>"&_c&"?*""#,
+    r#"OR(_b="",_b="=") | _a | 0"#,
+    r#"OR(_c="TRUE",_c="FALSE") | _a | IF(_b="<>",0,#CALC!)"#,
+    "LEN(_b)=1 | _a | 0",
+    r#"COUNT(FIND("*",_c),FIND("?",_c)) | _a | IF(_b="<>",0,#CALC!)"#,
+    r#"COUNT(FIND(" "&_c&" "," #N/A #REF! #VALUE! #DIV/0! #NUM! #SPILL! #CALC! ")) | _a | 0"#,
     // `<>x` matches cells that do not start with x, and cells that have more text after x.
-    [r#"_b="<>""#, r#"_b&_e&"*""#, "1", r#""="&_e&"?*""#, r#""<>""#],
-    ["TRUE", "LEFT(_b)&_c", "1", r#""="&_c"#, r#""<>""#],
+    r#"_b="<>" | _b&_e&"*" | 1 | "="&_e&"?*""#,
+    r#"TRUE | LEFT(_b)&_c | 1 | "="&_c"#,
 ];
+
+/// Moves the bound of `<`, `<=`, `>` or `>=` by half a unit in the 15th digit, as Excel ignores later digits.
+const WITH_TOLERANCE: &str = r#"IF(COUNT(FIND(LEFT(_a),"<>")),IFERROR(LET(_v,LEFT(_a,1+(MID(_a,2,1)="=")),
+    _w,MID(_a,LEN(_v)+1,255),_v&(_w+SWITCH(_v,"<=",5,">",5,-5)*10^(INT(LOG10(ABS(_w)))-15))),_a),_a)"#;
 
 /// A quick test for criteria that may need splitting: comparisons other than those like `>=5`, and text that
 /// starts like a number or a date.
 const MAY_NEED_SPLIT: &str = r#"IF(ISTEXT(_a),IF(ISNUMBER(FIND(LEFT(_a),"<>=0123456789$€+-. ")),
-    IF(ISNUMBER(FIND(LEFT(_a),"<>=")),COUNT(MID(_a,2+(MID(_a,2,1)="="),255)&""),COUNT(_a&""))=0,
+    IF(ISNUMBER(FIND(LEFT(_a),"<>")),COUNT(MID(_a,2+(MID(_a,2,1)="="),255)&""),COUNT(_a&""))=0,
     ISNUMBER(RIGHT(_a)*FIND(UPPER(LEFT(_a,3)),"JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC"))),FALSE)"#;
 
 /// The operation applied to cells that match all criteria.
@@ -58,8 +64,8 @@ struct Correction {
     at: usize,
     /// Evaluates to 1 if the cells are added, -1 if they are subtracted, and 0 if there are none.
     sign: Node,
-    /// Two ranges and criteria that select the cells.
-    pairs: [(Node, Node); 2],
+    /// The ranges and criteria that select the cells.
+    pairs: [(Node, Node); 3],
 }
 
 impl Rewriter {
@@ -114,14 +120,16 @@ impl Rewriter {
             let mut suspect = Vec::from_iter((0..pairs.len()).filter(|at| !is_always_correct(&pairs[*at].1)));
             // Criteria with a visible operator are the most likely to need one of the corrections.
             suspect.sort_by_key(|at| static_type(&pairs[*at].1) != StaticType::Short);
-            if suspect.is_empty() {
-                return Ok(self.call(goal, values, &pairs));
-            }
             let criteria = Vec::from_iter(suspect.iter().map(|at| pairs[*at].1.clone()));
             let matching = self.with_bindings(&criteria, |rewriter, criteria| {
                 suspect.iter().zip(criteria).for_each(|(at, cheap)| pairs[*at].1 = cheap.clone());
+                let plain =
+                    Vec::from_iter(pairs.iter().map(|it| (it.0.clone(), rewriter.with_tolerance(&it.1))));
+                if suspect.is_empty() {
+                    return Some(rewriter.call(goal, values, &plain));
+                }
                 let tests = Vec::from_iter(criteria.chunks(1).map(|it| rewriter.fill(MAY_NEED_SPLIT, it)));
-                let (test, plain) = (rewriter.build_call("OR", &tests), rewriter.call(goal, values, &pairs));
+                let (test, plain) = (rewriter.build_call("OR", &tests), rewriter.call(goal, values, &plain));
                 let split = rewriter.split_criteria(goal, values, pairs, &suspect).ok()?;
                 Some(rewriter.build_call("IF", &[test, split, plain]))
             });
@@ -145,13 +153,15 @@ impl Rewriter {
     ) -> RewriteResult {
         let (mut bindings, mut corrections) = (Vec::new(), Vec::new());
         for &at in suspect {
-            let [main, sign, first, second] = self.split(&pairs[at].1, &mut bindings)?;
+            let [main, sign, criteria @ ..] = self.split(&pairs[at].1, &mut bindings)?;
             pairs[at].1 = main;
-            corrections.push(Correction {
-                at,
-                sign,
-                pairs: [first, second].map(|it| (pairs[at].0.clone(), it)),
-            });
+            corrections.push(Correction { at, sign, pairs: criteria.map(|it| (pairs[at].0.clone(), it)) });
+        }
+        for (_, criterion) in pairs.iter_mut().chain(corrections.iter_mut().flat_map(|it| &mut it.pairs[..2]))
+        {
+            let (name, value) = (self.templates.variable(), self.with_tolerance(criterion));
+            bindings.extend([name.clone(), value]);
+            *criterion = name;
         }
         let (applied, omitted) = corrections.split_at(corrections.len().min(CORRECTIONS_MAX));
         let (template, goals) = match goal {
@@ -165,14 +175,14 @@ impl Rewriter {
         // The result is only right if the other corrections select no cells.
         for Correction { sign, pairs, .. } in omitted {
             let parts = [sign.clone(), self.call(Aggregation::Count, None, pairs), result];
-            result = self.fill("IF(IF(_a,_b),#N/IMPL!,_c)", &parts);
+            result = self.fill("IF(IF(_a,_b),#CALC!,_c)", &parts);
         }
         bindings.push(result);
         Ok(self.build_call("LET", &bindings))
     }
 
-    /// Adds `LET` bindings that apply [`SPLITS`], and returns the variables for its last four columns.
-    fn split(&mut self, criterion: &Node, bindings: &mut Vec<Node>) -> Result<[Node; 4], Unsupported> {
+    /// Adds `LET` bindings that apply [`SPLITS`], and returns the variables for the results.
+    fn split(&mut self, criterion: &Node, bindings: &mut Vec<Node>) -> Result<[Node; 5], Unsupported> {
         let mut bind = |rewriter: &mut Rewriter, template: &str, parts: &[Node]| {
             let name = rewriter.templates.variable();
             bindings.extend([name.clone(), rewriter.templates.fill_in_place(template, parts)]);
@@ -189,10 +199,17 @@ impl Rewriter {
         let conversion = [parts[2].clone(), self.rewrite_node(value)?];
         parts.push(bind(self, number, &conversion));
         parts.push(bind(self, r#"SUBSTITUTE(_c,"~","~~")"#, &parts));
-        let rows = Vec::from_iter(SPLITS.iter().zip(1..).map(|(row, number)| format!("{},{number}", row[0])));
+        let column = |at: usize| SPLITS.map(|row| row.split(" | ").nth(at).unwrap_or(r#""<>""#));
+        let rows = Vec::from_iter(column(0).iter().zip(1..).map(|(test, row)| format!("{test},{row}")));
         parts.push(bind(self, &format!("IFS({})", rows.join(",")), &parts));
-        Ok([1, 2, 3, 4]
-            .map(|at| bind(self, &format!("CHOOSE(_f,{})", SPLITS.map(|row| row[at]).join(",")), &parts)))
+        Ok([1, 2, 3, 4, 5].map(|at| bind(self, &format!("CHOOSE(_f,{})", column(at).join(",")), &parts)))
+    }
+
+    fn with_tolerance(&mut self, criterion: &Node) -> Node {
+        match criterion {
+            Node::StringKind(text) if !text.starts_with(['<', '>']) => criterion.clone(),
+            _ => self.fill(WITH_TOLERANCE, std::slice::from_ref(criterion)),
+        }
     }
 
     /// Builds a count, sum, maximum or minimum with corrections. The maximum or minimum of no cells is `""`.
@@ -214,7 +231,7 @@ impl Rewriter {
         let extreme = if goal == Aggregation::Max { "MAX" } else { "MIN" };
         // If a subtracted cell holds the extreme value, the next best one is unknown.
         let combined = format!(
-            r#"LET(_v,_a,_w,IF(_c,_b,""),IF(_w="",_v,IF(_c<0,IF(_v=_w,#N/IMPL!,_v),IF(_v="",_w,{extreme}(_v,_w)))))"#
+            r#"LET(_v,_a,_w,IF(_c,_b,""),IF(_w="",_v,IF(_c<0,IF(_v=_w,#CALC!,_v),IF(_v="",_w,{extreme}(_v,_w)))))"#
         );
         self.fill(
             if is_additive { "_a+IF(_c,_c*_b,0)" } else { &combined },
@@ -242,7 +259,7 @@ impl Rewriter {
 
 /// Returns true if a criterion is known to need no splitting, which keeps common formulas small.
 fn is_always_correct(criterion: &Node) -> bool {
-    let is_comparison = |text: &str| matches!(text, "" | "=" | "<" | ">" | "<=" | ">=");
+    let is_comparison = |text: &str| matches!(text, "<" | ">" | "<=" | ">=");
     match criterion {
         Node::StringKind(text) => {
             let (operator, operand) =

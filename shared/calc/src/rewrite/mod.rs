@@ -140,8 +140,7 @@ impl Rewriter {
         self.variables = ValueShape::Unsure;
         let mut rewritten = self.rewrite_node(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
         self.preserve_parentheses(&mut rewritten);
-        // The engine prints this error in a form that it cannot parse, and then rejects the function.
-        to_english_string(&rewritten, cell).replace("#N/IMPL", "#CALC!")
+        to_english_string(&rewritten, cell)
     }
 
     fn rewrite_node(&mut self, mut node: Node) -> RewriteResult {
