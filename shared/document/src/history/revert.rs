@@ -62,9 +62,8 @@ impl<'a> Reverter<'_, '_, 'a> {
                 }
                 None => writer.delete(&piece),
                 Some(removed) if removed == self.them && self.survives_revert(&piece) => {
-                    run.get_or_insert((Vec::new(), ListPosition { parent, key: None, between }))
-                        .0
-                        .push(piece);
+                    let place = ListPosition { parent, key: None, between };
+                    run.get_or_insert((Vec::new(), place)).0.push(piece);
                 }
                 Some(_) => {}
             }

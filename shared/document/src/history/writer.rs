@@ -57,10 +57,8 @@ impl UpdateWriter {
             for piece in pieces {
                 let parent = Parent::Type(self.next);
                 for key in piece.as_type().into_iter().flat_map(|of| trace.keys(of).map(Some).chain([None])) {
-                    lists.push_back((
-                        choose(&piece, key),
-                        ListPosition { parent, key, between: (None, None) },
-                    ));
+                    let start = ListPosition { parent, key, between: (None, None) };
+                    lists.push_back((choose(&piece, key), start));
                 }
                 place.between.0 =
                     Some(self.write_item((piece.encoded.0, &piece.encoded.1), piece.len, place));

@@ -69,13 +69,8 @@ impl TextDocument {
         let earlier =
             known.iter().map(|(client, end)| (client, if client == id.client { id.clock } else { end }));
         let update = self.document().encode_since(&earlier.collect()).ok()?;
-        match Update::parse(&update, UpdateLimits::DOCUMENT)
-            .ok()?
-            .blocks
-            .iter()
-            .find(|block| block.id == id)?
-            .kind
-        {
+        let blocks = Update::parse(&update, UpdateLimits::DOCUMENT).ok()?.blocks;
+        match blocks.iter().find(|block| block.id == id)?.kind {
             BlockKind::Item { origin, right_origin, .. } => Some([origin, right_origin]),
             _ => None,
         }

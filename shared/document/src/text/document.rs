@@ -7,7 +7,6 @@ use shared::protocol::state_vector::ClientId;
 use yrs::{Map, MapRef, Text, TextRef, Transact, WriteTxn};
 
 use super::anchor::{Anchor, AnchorSide};
-use super::contents::Contents;
 use super::delta::Delta;
 use super::observer::{self, Changes};
 use super::visible::VisibleText;
@@ -96,11 +95,7 @@ impl TextDocument {
     ///
     /// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
     pub fn text_outside_content(&self) -> Result<Option<String>, EnginePanic> {
-        if self.document.non_text_block_count() == 0 {
-            return Ok(None);
-        }
-        let contents = Contents::read(&self.document)?;
-        Ok((!contents.is_plain_text()).then(|| contents.text()))
+        Ok(super::contents(&self.document)?.filter(|it| !it.is_plain_text()).map(|it| it.text()))
     }
 
     /// Deletes `deleted` scalars at `at` and inserts a string there. Positions are clamped to the end.
@@ -313,10 +308,7 @@ impl TextDocument {
     ///
     /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn set_meta(&mut self, key: &str, value: &str) -> Result<Option<Vec<u8>>, EnginePanic> {
-        let meta = &self.meta;
-        let outcome = self.document.edit(|txn| {
-            meta.insert(txn, key, value);
-        });
+        let outcome = self.document.edit(|txn| _ = self.meta.insert(txn, key, value));
         Ok(self.check_outcome(outcome)?.1)
     }
 
