@@ -194,9 +194,8 @@ impl Rewriter {
         parts.push(bind(self, operator, &parts));
         parts.push(bind(self, r#"IF(ISTEXT(_a),MID(_a,LEN(_b)+1,LEN(_a)),"")"#, &parts));
         // The full conversion is slow, so it is only tried on text that could be a date or time.
-        let number = r#"IFERROR(_a*1,IF(ISNUMBER(IFERROR(RIGHT(_a)*1,FIND(":",_a))),_b))"#;
-        let value = self.fill("VALUE(TRIM(_c))", &parts);
-        let conversion = [parts[2].clone(), self.rewrite_node(value)?];
+        let number = r#"IFERROR(_a*1,IF(ISNUMBER(IFERROR(RIGHT(_a)*1,FIND(":",_a))),_b*1))"#;
+        let conversion = [parts[2].clone(), self.rewrite_number_or_date(&parts[2])?];
         parts.push(bind(self, number, &conversion));
         parts.push(bind(self, r#"SUBSTITUTE(_c,"~","~~")"#, &parts));
         let column = |at: usize| SPLITS.map(|row| row.split(" | ").nth(at).unwrap_or(r#""<>""#));
