@@ -33,7 +33,7 @@ class Structure:
         if not isinstance(node, dict):
             return ""
         kind, content = node.get("t"), node.get("c")
-        self.counts[kind] += 1
+        self.counts[kind] += kind != "Math" or bool(content[1].strip())
         if kind in ("Str", "Code", "CodeBlock"):
             return content if kind == "Str" else content[1] + "\n" * (kind == "CodeBlock")
         if kind in ("LineBreak", "SoftBreak") or content == ["html", "<br>"]:

@@ -274,7 +274,10 @@ fn outline_level_of_the_default_style_makes_no_headings() {
 #[test]
 fn only_a_generated_table_of_contents_is_replaced() {
     let (style, entry) = ("<style styleId='T'><name val='toc 1'/></style>", "«Risks»<r><tab/></r>«4»");
-    for (content, markdown) in [(entry, "Risks 4"), (&field("", "TOC", entry), "[TOC]")] {
+    let titled = format!("«Contents»{}", field("", "TOC", entry));
+    for (content, markdown) in
+        [(entry, "Risks 4"), (&titled, "Contents\n\n[TOC]"), (&field("", "TOC", entry), "[TOC]")]
+    {
         assert_imports(&format!("<p><pPr><pStyle val='T'/></pPr>{content}</p>"), style, markdown);
     }
 }
@@ -323,7 +326,8 @@ fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
         (table(&[[a, a], [a, red], [a, a]]), "text_colors"),
         (table(&[[a, &red.replace('«', "<r><rPr><color val='FFC7CE'/></rPr><t>")]]), "hidden_text"),
         (table(&[[red, red], [green, green], [a, a]]), ""),
-        (a.to_owned() + &table(&[[a, a], [&p(HEADING, "b"), a]]), "layout_tables"),
+        (a.to_owned() + &table(&[[a, a], [&(p(HEADING, "b") + a), a]]), "layout_tables"),
+        (table(&[[a, a], [&p(HEADING, "Cost"), a]]), "cell_blocks"),
         (format!("<sdt><sdtPr><showingPlcHdr/></sdtPr>{a}</sdt>"), "placeholders"),
         (format!("<p>«Cost»{}</p>", field("", "DATE", "")), "fields"),
         ("<p>«Cost»<fldSimple instr='SEQ Table'/></p>".into(), "numbering"),

@@ -180,6 +180,11 @@ impl Reader<'_> {
         if role == ParagraphRole::Contents && (!has(["TOC", "PAGEREF"]) || has(["\\c ", "\\a "])) {
             role = ParagraphRole::Body;
         }
+        // A title can share its paragraph with the start of the table of contents.
+        if role == ParagraphRole::Contents && self.fields.is_empty() && codes.contains("TOC") {
+            let title = paragraph.children.iter().take_while(|it| !it.contains(&["fldChar"]));
+            out.add(&String::from_iter(title.map(|it| self.inline(it, paragraph, role))));
+        }
         out.joined += &self.inline(paragraph, paragraph, role);
         let ends_page = own("sectPr").is_some() && self.sections.pop() == Some(true);
         let (marks, is_omitted) = self.tracking(own("rPr"));
