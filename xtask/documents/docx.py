@@ -77,7 +77,8 @@ def differences(markdown, reference, office_text, lost):
     ours, theirs = Structure(parsed), Structure(reference)
     lines = set(map(plain, ours.found["lines"]))
     has = lambda candidates, text: not text or text in candidates or any(contains(it, text) for it in candidates)
-    is_contents = lambda line: "[TOC]" in markdown and (line in theirs.found["contents"] or any(
+    is_entry = lambda line: any(re.fullmatch(re.escape(it) + r"-?\d+-?", line) for _, it in ours.found["headings"])
+    is_contents = lambda line: "[TOC]" in markdown and (line in theirs.found["contents"] or is_entry(line) or any(
         it.isdigit() and line.endswith(it) for it in theirs.found["contents"]))
     everything, flattened = plain("".join(ours.found["lines"])), "cell_blocks" in lost
     for line in map(plain, theirs.found["lines"]):
@@ -94,7 +95,7 @@ def differences(markdown, reference, office_text, lost):
     yield from (("bullet", it) for it in map(plain, theirs.found["BulletList"]) if not has(bullets, it))
     for row in theirs.found["rows"]:
         matches = (len(row) <= len(own) and all(has(own, cell) for cell in row) for own in ours.found["rows"])
-        if len(row) > 1 and not flattened and "hidden_text" not in lost and not any(matches):
+        if len(row) > 1 and not flattened and not {"hidden_text", "layout_tables"} & set(lost) and not any(matches):
             yield "row", "|".join(row)
     for link in theirs.found["links"]:
         if link and not any(it.startswith(link) for it in ours.found["links"]) and "links" not in lost:

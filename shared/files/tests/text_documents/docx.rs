@@ -328,6 +328,7 @@ fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
         (table(&[[red, red], [green, green], [a, a]]), ""),
         (a.to_owned() + &table(&[[a, a], [&(p(HEADING, "b") + a), a]]), "layout_tables"),
         (table(&[[a, a], [&p(HEADING, "Cost"), a]]), "cell_blocks"),
+        (table(&[[&p(HEADING, "Cost"), a]]).replace("<tbl>", "<tbl><insideV val='single'/>"), "cell_blocks"),
         (format!("<sdt><sdtPr><showingPlcHdr/></sdtPr>{a}</sdt>"), "placeholders"),
         (format!("<p>«Cost»{}</p>", field("", "DATE", "")), "fields"),
         ("<p>«Cost»<fldSimple instr='SEQ Table'/></p>".into(), "numbering"),

@@ -365,12 +365,13 @@ impl Normalizer<'_> {
         // A table only lays out the page if its cells hold whole sections, and do not form a visible grid.
         let is_block = |node: &&Node<'_>| is_heading(node) || node.tag_name() == Some("p");
         let is_section = |cell: Node<'_>| descendants(&cell).iter().filter(is_block).count() > 1;
-        let has_sections = || has(&rows[1..], is_heading) && rows.iter().flat_map(children).any(is_section);
+        let has_sections = rows.iter().flat_map(children).any(is_section);
+        let is_header = cells > rows.len() && !has_sections && attribute_equals(node, "border", "1");
         let is_strip = rows.len() == 1 || rows.len() == cells;
         if cells < 2
             || attribute_equals(node, "role", "presentation")
-            || is_strip && (has(&rows, is_heading) || has(&rows, is_table))
-            || attribute_equals(node, "border", "0") && has_sections()
+            || is_strip && (has(&rows, is_heading) && !is_header || has(&rows, is_table))
+            || attribute_equals(node, "border", "0") && has_sections && has(&rows[1..], is_heading)
         {
             // Several rows and columns may have been data after all.
             if cells > 1 && !is_strip && !attribute_equals(node, "role", "presentation") {
