@@ -44,7 +44,7 @@ const WITH_TOLERANCE: &str = r#"IF(COUNT(FIND(LEFT(_a),"<>")),IFERROR(LET(_v,LEF
 
 /// A quick test for criteria that may need splitting: comparisons other than those like `>=5`, and text that
 /// starts like a number or a date.
-const MAY_NEED_SPLIT: &str = r#"IF(ISTEXT(_a),IF(ISNUMBER(FIND(LEFT(_a),"<>=0123456789$€+-. ")),
+const MAY_NEED_SPLIT: &str = r#"IF(ISTEXT(_a),IF(ISNUMBER(FIND(LEFT(_a),"<>=0123456789$€+-.( ")),
     IF(ISNUMBER(FIND(LEFT(_a),"<>")),COUNT(MID(_a,2+(MID(_a,2,1)="="),255)&""),COUNT(_a&""))=0,
     ISNUMBER(RIGHT(_a)*FIND(UPPER(LEFT(_a,3)),"JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC"))),FALSE)"#;
 
@@ -193,8 +193,10 @@ impl Rewriter {
             r#"LEFT(_a,SWITCH(LEFT(_a,2),"<>",2,"<=",2,">=",2,SWITCH(LEFT(_a),"<",1,">",1,"=",1,0)))"#;
         parts.push(bind(self, operator, &parts));
         parts.push(bind(self, r#"IF(ISTEXT(_a),MID(_a,LEN(_b)+1,LEN(_a)),"")"#, &parts));
-        // The full conversion is slow, so it is only tried on text that could be a date or time.
-        let number = r#"IFERROR(_a*1,IF(ISNUMBER(IFERROR(RIGHT(_a)*1,FIND(":",_a))),_b*1))"#;
+        // The full conversion is slow, so it is only tried on text that could be a date, time or fraction.
+        let number = r#"IFERROR(_a*1,IF(LEFT(_a)&RIGHT(_a)="()",-MID(_a,2,LEN(_a)-2),
+            IF(COUNT(RIGHT(_a)*1,FIND(":",_a)),IFERROR(_b*1,TEXTBEFORE(_a," ")
+            +IF(LEFT(_a)="-",-1,1)*TEXTBEFORE(TEXTAFTER(_a," "),"/")/TEXTAFTER(_a,"/")))))"#;
         let conversion = [parts[2].clone(), self.rewrite_number_or_date(&parts[2])?];
         parts.push(bind(self, number, &conversion));
         parts.push(bind(self, r#"SUBSTITUTE(_c,"~","~~")"#, &parts));
