@@ -57,7 +57,7 @@ class Structure:
             return ""
         if kind == "Header":
             self.found["headings"].append((min(content[0], 6), plain(text)))
-            return text.replace("\n", "") + "\n"
+            return text + "\n"
         if kind == "Link" and plain(text):
             if content[2][0].startswith("#"):
                 self.found["contents"] += [plain(text)]

@@ -26,9 +26,12 @@ export function outline(state: EditorState, parseMs = PARSE_MS): Heading[] {
       if (headings.length === HEADINGS_MAX || name === 'Paragraph' || name === 'Table') return false
       if (!/Heading\d$/.test(name)) return true
       const words = spansOf(state, from, to, [], tree)
-        .filter(span => span.from >= from && span.to <= to && ['hidden', 'blank', 'comment'].includes(span.kind))
+        .filter(span => span.from >= from && span.to <= to && ['hidden', 'blank', 'comment', 'lineBreak'].includes(span.kind))
         .sort((one, other) => other.from - one.from)
-        .reduce((text, span) => text.slice(0, span.from - from) + text.slice(span.to - from), state.sliceDoc(from, to))
+        .reduce(
+          (text, span) => text.slice(0, span.from - from) + (span.kind === 'lineBreak' ? ' ' : '') + text.slice(span.to - from),
+          state.sliceDoc(from, to),
+        )
       if (/[^#\s]/.test(words)) headings.push({ at: from, level: Number(name.at(-1)), words: words.trim().replace(/\s+/g, ' ') })
       return false
     },

@@ -123,7 +123,7 @@ export class Preview {
       shown.push(element)
     }
     const headings = shown.filter(block => /^H\d$/.test(block.tagName) && block.textContent?.trim())
-    const entries = headings.map(heading => ({ level: Number(heading.tagName[1]), words: heading.textContent?.trim() ?? '' }))
+    const entries = headings.map(heading => ({ level: Number(heading.tagName[1]), words: wordsOf(heading).trim() }))
     for (const place of render.contents) place.append(contentsElement(entries, index => this.scrollTo(headings[index])))
     if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, messages.nothingToRead))
     if (shown.length !== this.element.children.length || shown.some((one, at) => this.element.children[at] !== one)) {
@@ -225,7 +225,7 @@ export class Preview {
   private headings(): Map<string, Element> {
     const found = new Map<string, Element>()
     for (const heading of this.element.querySelectorAll('h1, h2, h3, h4, h5, h6')) {
-      const name = nameOf(heading.textContent ?? '')
+      const name = nameOf(wordsOf(heading))
       let free = name
       for (let count = 1; found.has(free); count++) free = `${name}-${count}`
       found.set(free, heading)
@@ -528,6 +528,10 @@ class Renderer {
 /** Creates a footnote label that links from the reference to the note, or back. */
 const noteLink = (label: string, here: string, there: string): HTMLElement =>
   h('sup', { 'data-note': `${here}:${label}` }, h('a', { href: `#${there}:${label}` }, label))
+
+/** Returns a node's text, with spaces for its line breaks. */
+const wordsOf = (node: Node): string =>
+  node.nodeName === 'BR' ? ' ' : (node.nodeValue ?? [...node.childNodes].map(wordsOf).join(''))
 
 /** Returns a heading's GitHub-style slug: `First steps!` becomes `first-steps`. */
 function nameOf(heading: string): string {

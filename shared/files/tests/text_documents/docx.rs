@@ -348,6 +348,7 @@ fn blanks_gaps_and_fields_read_as_they_do_in_word() {
         ("«Pay»<r><rPr><u val='single'/></rPr><tab/></r>«EUR»", r"Pay \_\_\_\_ EUR"),
         ("<pPr><tabs><tab leader='underscore'/></tabs></pPr>«Name»<r><tab/></r>", r"Name \_\_\_\_"),
         ("<pPr><pBdr><bottom val='single'/></pBdr></pPr>", "---"),
+        (&format!("<pPr>{HEADING}</pPr>«Ann»<r><br/></r>«Lee»"), "# Ann<br>Lee"),
         ("«2   300»", "2\u{2003}300"),
         ("<oMath>«x=2»<r><br/></r>«3y»</oMath>", r"$x=2\qquad 3y$"),
         ("«http://a.example ==x==»", r"http://a.example =\=x=\="),

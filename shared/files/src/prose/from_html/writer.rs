@@ -23,8 +23,8 @@ enum TextContext {
     Paragraph,
     /// The first paragraph of a list item. It is written without a tag to produce a tight Markdown list.
     Item,
-    Heading,
-    Cell,
+    /// A heading or cell, which must be a single line of Markdown.
+    Line,
 }
 
 /// A format whose tags are written when it ends, because they depend on the text on both sides.
@@ -64,7 +64,7 @@ impl HtmlWriter {
     }
 
     pub(super) fn is_in_line(&self) -> bool {
-        matches!(self.place, TextContext::Heading | TextContext::Cell)
+        self.place == TextContext::Line
     }
 
     pub(super) fn finish(&mut self) -> String {
@@ -167,9 +167,7 @@ impl HtmlWriter {
     /// Separates the preceding text from what follows, with a paragraph break if possible.
     pub(super) fn write_separator(&mut self) {
         if self.is_in_line() {
-            // In a heading, a space could join two numbers.
-            let follows_number = self.html.trim_end_matches(is_mark).ends_with(char::is_numeric);
-            self.space = if self.place == TextContext::Cell || follows_number { "<br>" } else { " " };
+            self.space = "<br>";
         } else if self.has_words {
             self.end_paragraph();
         }
@@ -192,7 +190,7 @@ impl HtmlWriter {
 
     pub(super) fn begin_line(&mut self, tag: &str) {
         self.block(&format!("<{tag}>"));
-        self.place = if tag.starts_with('h') { TextContext::Heading } else { TextContext::Cell };
+        self.place = TextContext::Line;
     }
 
     pub(super) fn end_line(&mut self, tag: &str) {
