@@ -503,3 +503,21 @@ fn criteria_compare_fifteen_digits() {
         assert_eq!(fixture.displayed("B1"), "011121", "{number}");
     }
 }
+
+#[test]
+fn not_equal_excludes_matching_text_or_gives_an_error() {
+    let mut fixture = Fixture::new();
+    for (cell, typed) in [("A1", "'2.5"), ("A2", "teapot"), ("B1", "9"), ("B2", "1")] {
+        fixture.put(FIRST_SHEET, cell, typed);
+    }
+    let five_criteria = format!("=COUNTIFS({}A1:A2,\"<>tea\")", "A1:A2,\"<>x\",".repeat(4));
+    for (formula, result) in [
+        (r#"=SUMIF(A1:A2,"<>2.5",B1:B2)"#, "1"),
+        (r#"=MINIFS(B1:B2,A1:A2,"<>2.5")"#, "1"),
+        (r#"=MAXIFS(B1:B2,A1:A2,"<>2.5")"#, "#CALC!"),
+        (&five_criteria, "#CALC!"),
+    ] {
+        fixture.put(FIRST_SHEET, "C1", formula);
+        assert_eq!(fixture.displayed("C1"), result, "{formula}");
+    }
+}

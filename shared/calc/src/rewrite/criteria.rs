@@ -22,8 +22,9 @@ const CORRECTIONS_MAX: usize = 4;
 const SPLITS: [&str; 11] = [
     // `=` alone matches empty cells, but not empty text.
     r#"_c="" | _a | -IFERROR(_b="=",0) | "*" | _b"#,
-    // `"="&A1` has 15 digits, and must still match A1.
-    r#"AND(COUNT(_c&"",FIND(".",_c))=2,OR(_b="=",_b="<>")) | _a | IF(_b="=",1,-1) | ">="&_c | "<="&_c | "<>"&_c"#,
+    // `"="&A1` has 15 digits, and must still match A1. Text in the range `_f` needs the next row instead.
+    r#"IF(COUNT(_c&"",FIND(".",_c))=2,IF(_b="<>",COUNTIFS(_f,"*",_f,_c)=0,_b="="))
+        | _a | IF(_b="=",1,-1) | ">="&_c | "<="&_c | "<>"&_c"#,
     // `<>5` must not match the text `5`.
     r#"COUNT(_c&"") | _a | -(_b="<>") | "*" | _c"#,
     // `1:45` matches both the time and the text. Wildcards force a comparison as text.
@@ -153,7 +154,7 @@ impl Rewriter {
     ) -> RewriteResult {
         let (mut bindings, mut corrections) = (Vec::new(), Vec::new());
         for &at in suspect {
-            let [main, sign, criteria @ ..] = self.split(&pairs[at].1, &mut bindings)?;
+            let [main, sign, criteria @ ..] = self.split(&pairs[at], &mut bindings)?;
             pairs[at].1 = main;
             corrections.push(Correction { at, sign, pairs: criteria.map(|it| (pairs[at].0.clone(), it)) });
         }
@@ -182,13 +183,13 @@ impl Rewriter {
     }
 
     /// Adds `LET` bindings that apply [`SPLITS`], and returns the variables for the results.
-    fn split(&mut self, criterion: &Node, bindings: &mut Vec<Node>) -> Result<[Node; 5], Unsupported> {
+    fn split(&mut self, pair: &(Node, Node), bindings: &mut Vec<Node>) -> Result<[Node; 5], Unsupported> {
         let mut bind = |rewriter: &mut Rewriter, template: &str, parts: &[Node]| {
             let name = rewriter.templates.variable();
             bindings.extend([name.clone(), rewriter.templates.fill_in_place(template, parts)]);
             name
         };
-        let mut parts = vec![criterion.clone()];
+        let mut parts = vec![pair.1.clone()];
         let operator =
             r#"LEFT(_a,SWITCH(LEFT(_a,2),"<>",2,"<=",2,">=",2,SWITCH(LEFT(_a),"<",1,">",1,"=",1,0)))"#;
         parts.push(bind(self, operator, &parts));
@@ -200,10 +201,11 @@ impl Rewriter {
         let conversion = [parts[2].clone(), self.rewrite_number_or_date(&parts[2])?];
         parts.push(bind(self, number, &conversion));
         parts.push(bind(self, r#"SUBSTITUTE(_c,"~","~~")"#, &parts));
+        parts.push(pair.0.clone());
         let column = |at: usize| SPLITS.map(|row| row.split(" | ").nth(at).unwrap_or(r#""<>""#));
         let rows = Vec::from_iter(column(0).iter().zip(1..).map(|(test, row)| format!("{test},{row}")));
         parts.push(bind(self, &format!("IFS({})", rows.join(",")), &parts));
-        Ok([1, 2, 3, 4, 5].map(|at| bind(self, &format!("CHOOSE(_f,{})", column(at).join(",")), &parts)))
+        Ok([1, 2, 3, 4, 5].map(|at| bind(self, &format!("CHOOSE(_g,{})", column(at).join(",")), &parts)))
     }
 
     fn with_tolerance(&mut self, criterion: &Node) -> Node {
