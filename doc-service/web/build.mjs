@@ -19,7 +19,7 @@ const ASSETS = '{ROOT}assets/'
 
 /**
  * Drops the HTML, CSS and JavaScript parsers that CodeMirror's Markdown package imports. They are only needed
- * by `markdown()`, which `text/markdown.ts` replaces, and they would make up a fifth of the initial download.
+ * by `markdown()`, which `text/syntax/markdown.ts` replaces, and they would make up a fifth of the initial download.
  */
 const markdownAlone = {
   name: 'markdown-alone',
@@ -86,7 +86,7 @@ const files = new Map()
 // Mermaid is a separate page with an inline script, because its sandboxed frame cannot load anything.
 const mermaid = await build({
   absWorkingDir: process.cwd(),
-  entryPoints: ['src/text/diagram-frame.ts'],
+  entryPoints: ['src/text/preview/diagram-frame.ts'],
   bundle: true,
   target: BROWSERS,
   minify: true,

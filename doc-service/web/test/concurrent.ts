@@ -3,7 +3,7 @@
 import { ChangeSet, Text, type TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'
 import * as Y from 'yjs'
-import { commands } from '../src/text/commands'
+import { commands } from '../src/text/commands/commands'
 import { repair } from '../src/text/repair'
 import { TableMemory } from '../src/text/repair/memory'
 import { parseState } from './notation'

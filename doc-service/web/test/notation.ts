@@ -3,8 +3,8 @@
 import './globals'
 import { ensureSyntaxTree } from '@codemirror/language'
 import { EditorState } from '@codemirror/state'
-import { markdown } from '../src/text/markdown'
-import { spansOf } from '../src/text/markup'
+import { spansOf } from '../src/text/preview/markup'
+import { markdown } from '../src/text/syntax/markdown'
 
 const SIGNS: Record<string, string> = {
   hidden: '',

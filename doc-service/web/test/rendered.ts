@@ -1,6 +1,6 @@
 // Renders Markdown with Preview, into just enough of a DOM to print its structure.
 
-import { Preview } from '../src/text/preview'
+import { Preview } from '../src/text/preview/preview'
 
 /**
  * Elements that have no counterpart in the parser events used for export, where tight lists contain no

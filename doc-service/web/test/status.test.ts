@@ -7,8 +7,8 @@ import { Text } from '@codemirror/state'
 import timeline from '../../../desktop-client/src/session/saving.tsv'
 import counts from '../../../desktop-client/src/text/statistics.tsv'
 import { SaveTracker } from '../src/document/saving'
-import { summary } from '../src/text/count'
-import { proseParser } from '../src/text/markdown'
+import { summary } from '../src/text/editor/count'
+import { proseParser } from '../src/text/syntax/markdown'
 import { rows } from './cases'
 
 test('the save status follows the shared timeline', () => {

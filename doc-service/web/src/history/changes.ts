@@ -2,8 +2,8 @@
 
 import type { Changes, DiffRun, SheetChanges } from '../generated/http'
 import { messages } from '../messages'
-import type { Figures } from '../text/figures'
-import { Preview } from '../text/preview'
+import type { Figures } from '../text/embeds/figures'
+import { Preview } from '../text/preview/preview'
 import { type Child, h } from '../ui/dom'
 import { nameOf } from './author'
 

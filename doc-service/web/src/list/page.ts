@@ -499,7 +499,7 @@ class List {
 async function deliverUnsaved(): Promise<void> {
   void sendUnsent(() => {})
   if (getStored(HAS_EDITS) === null) return
-  const { sendOrphanedEdits: deliverLeftovers } = await import('../text/recovery')
+  const { sendOrphanedEdits: deliverLeftovers } = await import('../text/sync/recovery')
   await deliverLeftovers()
 }
 

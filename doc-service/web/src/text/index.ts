@@ -1,4 +1,11 @@
 // Text documents: the editor, the Markdown preview and the toolbar.
+//
+// - `panes.ts`: the page. `editor/`: CodeMirror, with carets, comments, undo and the clipboard.
+// - `syntax/`: parsers for our Markdown dialect and for other languages.
+// - `commands/`: formatting, lists and tables. `repair/`: fixes markup after concurrent edits.
+// - `preview/`: the live preview, the reading view and printing.
+// - `embeds/`: images, spreadsheet ranges and charts. `links/`: links between documents.
+// - `sync/`: the connection and unsaved edits. `foreign/`: content that other applications wrote.
 
 import { ensureSyntaxTree } from '@codemirror/language'
 import { StateEffect } from '@codemirror/state'
@@ -9,16 +16,16 @@ import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
 import { readOnlyMessage, type Session } from '../session'
 import { h } from '../ui/dom'
-import { clipboard } from './clipboard'
-import { enableComments } from './comments'
-import { TextConnection } from './connection'
-import { summary } from './count'
-import { Editor } from './editor'
-import { isForeign } from './foreign'
-import { ForeignText } from './foreign-text'
-import { formatOf } from './languages'
-import { watchOtherRoots } from './other-roots'
+import { clipboard } from './editor/clipboard'
+import { enableComments } from './editor/comments'
+import { summary } from './editor/count'
+import { Editor } from './editor/editor'
+import { isForeign } from './foreign/foreign'
+import { ForeignText } from './foreign/foreign-text'
+import { watchOtherRoots } from './foreign/other-roots'
 import { Panes } from './panes'
+import { TextConnection } from './sync/connection'
+import { formatOf } from './syntax/languages'
 
 /** Debounce delay for the word count and preview. */
 const CALM_MS = 200

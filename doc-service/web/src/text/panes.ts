@@ -8,16 +8,16 @@ import { type Control, controls, handlerFor, toolButton, toolGroups } from '../u
 import { h, isMac } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
-import { commands } from './commands'
-import type { Editor } from './editor'
-import { chooseFiles, chooseFromSheet } from './insert-embeds'
-import type { TextFormat } from './languages'
-import { Links } from './links'
-import { toggleTask } from './live'
-import { outline } from './outline'
-import { diagramsDrawn } from './parts'
-import { Preview } from './preview'
-import { preparePrint } from './print'
+import { commands } from './commands/commands'
+import type { Editor } from './editor/editor'
+import { chooseFiles, chooseFromSheet } from './embeds/insert-embeds'
+import { Links } from './links/links'
+import { toggleTask } from './preview/live'
+import { diagramsDrawn } from './preview/parts'
+import { Preview } from './preview/preview'
+import { preparePrint } from './preview/print'
+import type { TextFormat } from './syntax/languages'
+import { outline } from './syntax/outline'
 
 const MODES = ['edit', 'preview'] as const
 
@@ -164,7 +164,7 @@ export class Panes {
     await Promise.allSettled([
       this.editor.figures.loadAll(element),
       diagramsDrawn,
-      element.querySelector('.math') && import('./math'),
+      element.querySelector('.math') && import('./preview/math'),
     ])
     await Promise.allSettled([...element.querySelectorAll('img')].map(picture => picture.decode()))
     if (!this.closed.signal.aborted) print()

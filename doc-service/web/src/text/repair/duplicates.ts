@@ -1,6 +1,6 @@
 // Detects table rows and columns that a merge has duplicated, as in `shared/markdown/src/repair/duplicates.rs`.
 
-import { cellsOf, isDelimiterRow } from '../tables'
+import { cellsOf, isDelimiterRow } from '../commands/tables'
 
 /** Maximum number of rows or columns to compare with each other. */
 const COMPARED_MAX = 500

@@ -2,7 +2,7 @@
 
 import type { ChangeDesc, Text } from '@codemirror/state'
 import * as Y from 'yjs'
-import { cellsOf, NEW_CELL } from '../tables'
+import { cellsOf, NEW_CELL } from '../commands/tables'
 
 const ROWS_MAX = 64
 

@@ -2,8 +2,8 @@
 // `shared/markdown/src/repair/tables.rs`.
 
 import type { ChangeDesc, Line, Text } from '@codemirror/state'
-import { blockAt } from '../lists'
-import { cellsOf, isDelimiterRow, isRow, NEW_CELL } from '../tables'
+import { blockAt } from '../commands/lists'
+import { cellsOf, isDelimiterRow, isRow, NEW_CELL } from '../commands/tables'
 import type { Authorship } from './authorship'
 import { rearrange, type TableMemory } from './memory'
 import { type DiffChar, diffRows, type Row, type Segment } from './table-diff'
