@@ -1,19 +1,13 @@
 // Spreadsheets. The service computes what cells display, using the same code as the desktop app.
 //
-// - `page.ts`: the page. `link.ts`: its connection. `messages.ts`: the messages.
-// - `journal.ts`: persists unsaved commands across browser sessions. `copy.ts`: caches the visible cells.
-// - `pending-requests.ts`: buffers input until the service responds. `notice.ts`: notices over the grid.
-// - `status.ts`: the status line. `name-box.ts`: jumps to cells.
-// - `grid.ts`: the visible cells. `cell.ts`: cell rendering. `overlays.ts`: selections. `axis.ts`: positions.
-// - `editor.ts`: the cell editor. `help.ts`: formula help. `find.ts`: cell search.
-// - `references.ts`: reference highlighting. `names-list.ts`: named ranges.
-// - `cell-tools.ts`: notes (`notes.ts`), comments (`comments.ts`), dropdowns, and names.
-// - `keys.ts`, `pointer.ts`, `menu.ts`: keyboard, mouse and touch.
-// - `copy-paste.ts`: copy and print, using `clipboard.ts` and `print.ts`.
-// - `tools.ts`: the toolbar. `formatting.ts`: cell formatting. `rules.ts`: conditional formats.
-// - `merges.ts`: merged cells. `outline.ts`: row and column groups.
-// - `charts.ts`: charts over the cells.
-// - `model.ts`: client-side state. `names.ts`: addresses such as B12. `tabs.ts`: sheet tabs.
+// - `page.ts`: connects the parts, and applies the service's updates. `keyboard.ts`: keys and shortcuts.
+// - `model.ts`: client-side state. `names.ts`: addresses such as B12. `protocol.ts`: the messages.
+// - `tabs.ts`: sheet tabs. `status.ts`: the status line.
+// - `sync/`: the connection, loading cells, buffered input, unsaved commands and the offline copy.
+// - `grid/`: draws the visible cells and selections, and handles navigation and the pointer.
+// - `formula/`: the cell editor, the formula bar, formula help and reference highlighting.
+// - `tools/`: the toolbar, the cell menu, the clipboard, search and printing.
+// - `data/`: charts, sorting, filters, notes, comments, conflicts, names and conditional formats.
 
 import type { DocumentInfo } from '../api'
 import type { OpenCopy } from '../offline/copies'

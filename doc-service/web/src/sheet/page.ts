@@ -5,41 +5,38 @@ import { CHART_SERIES_MAX } from '../generated/constants'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
 import { readOnlyMessage, type Session } from '../session'
-import { type Actions, handlerFor, menuItems, toolButton, toolGroups } from '../ui/controls'
+import { handlerFor, toolButton, toolGroups } from '../ui/controls'
 import { h } from '../ui/dom'
-import { letterOf, type } from '../ui/keys'
-import { type MenuItem, menuButton, openMenu } from '../ui/menu'
+import { menuButton } from '../ui/menu'
 import { Notice } from '../ui/notice'
 import { heldText, runInOrder } from '../ui/type-ahead'
 import { Charts, darkness } from './data/charts'
 import { ConflictBar } from './data/conflicts'
 import { nameBox } from './data/name-box'
-import { openRules } from './data/rules'
 import { Tables } from './data/tables'
 import { Editor, type Step, type Target } from './formula/editor'
+import { CellInput } from './formula/input'
 import { References } from './formula/references'
-import { Grid, selectedLines, wholeLines } from './grid/grid'
-import { jump, moveSelection, next, TabRun } from './grid/keys'
+import { Grid } from './grid/grid'
+import { next, TabRun } from './grid/keys'
 import { follow } from './grid/pointer'
-import { contains, Model, type Rectangle, type Selection } from './model'
-import { cellName, rangeName } from './names'
-import type { Axis, NoticeView } from './protocol'
+import { SheetKeyboard } from './keyboard'
+import { Model, type Selection } from './model'
+import { cellName } from './names'
+import type { NoticeView } from './protocol'
 import { showUsers, summarize } from './status'
 import { SheetConnection } from './sync/connection'
 import { SheetCopy } from './sync/copy'
+import { CellLoader } from './sync/loader'
 import { isMoving, PendingRequests } from './sync/pending-requests'
-import type { CellPosition, Command, Range, Restyle, SheetRequest, Update } from './sync/requests'
+import type { CellPosition, Command, SheetRequest, Update } from './sync/requests'
 import { Tabs } from './tabs'
+import { SheetActions } from './tools/actions'
 import { CellTools } from './tools/cell-tools'
-import { onClipboard } from './tools/clipboard'
 import { ClipboardController } from './tools/copy-paste'
 import { FindBar } from './tools/find'
-import { dimensionActions, selectionConditions } from './tools/menu'
-import { now, settingsOf } from './tools/settings'
+import { settingsOf } from './tools/settings'
 import { Tools } from './tools/tools'
-
-/** Rows and columns to prefetch beyond the viewport. */
-const MARGIN = { rows: 40, cols: 8 }
 
 /** Maximum number of additional selected ranges. */
 const RANGES_MAX = CHART_SERIES_MAX
@@ -50,6 +47,9 @@ export class SheetPage {
   private readonly grid: Grid
   private readonly editor: Editor
   private readonly references: References
+  private readonly input: CellInput
+  private readonly loader: CellLoader
+  private readonly actions: SheetActions
   private readonly cellTools: CellTools
   private readonly tabRun = new TabRun()
   private readonly charts: Charts
@@ -66,7 +66,7 @@ export class SheetPage {
   })
 
   private readonly notice = new Notice()
-  private readonly say = this.notice.notify
+  private readonly notify = this.notice.notify
   /** The number of the latest command. A notice offers Undo only for this command, since Undo would revert it. */
   private lastCommand = 0
   private readonly undoAction = {
@@ -80,7 +80,7 @@ export class SheetPage {
   private readonly answers = new PendingRequests({
     isOpen: () => this.connection.isOpen,
     request: question => this.connection.request(question),
-    notify: this.say,
+    notify: this.notify,
     dismissNotice: this.notice.dismissNotice,
   })
 
@@ -89,14 +89,14 @@ export class SheetPage {
     answers: this.answers,
     request: question => this.connection.request(question),
     dispatch: command => this.dispatch(command),
-    notify: this.say,
+    notify: this.notify,
   })
 
   private readonly tools: Tools
   private readonly find = new FindBar({
     find: (query, back, here) => {
       if (this.connection.isOpen) this.connection.request({ do: 'find', ...query, back, here })
-      else this.say(messages.grid.notOffline)
+      else this.notify(messages.grid.notOffline)
     },
     replace: (query, text, isAll) =>
       runInOrder(() =>
@@ -121,14 +121,7 @@ export class SheetPage {
   private seen: string | undefined
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
-  /** The source cells of the format painter, while it is on. */
-  private painter: { from_sheet: string; from: Range } | null = null
   private canWrite = false
-  /** Unacknowledged input, by command number. The service may reject it. */
-  private readonly entered = new Map<number, { target: Target; text: string }>()
-  private asked: Rectangle | null = null
-  /** The sheet that was shown before the connection was lost. */
-  private awaited: string | null = null
   private readonly stops: Array<() => void>
 
   constructor(
@@ -139,21 +132,36 @@ export class SheetPage {
   ) {
     this.copy = new SheetCopy(copy, this.model)
     this.editor = new Editor({
-      enter: (target, text) => this.enter(target, text),
+      enter: (target, text) => this.input.enter(target, text),
       onEnd: (target, step, key) => this.onEnd(target, step, key),
-      needsContent: () => this.withContent(),
-      onResize: () => this.placeEditor(),
-      caretMoved: () => this.connection.isOpen && this.followEditor({ layout_id: this.model.layout }),
+      needsContent: () => this.input.withContent(),
+      onResize: () => this.input.placeEditor(),
+      caretMoved: () => this.connection.isOpen && this.input.followEditor({ layout_id: this.model.layout }),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
     })
     this.editor.help.names = () => this.model.names
     this.grid = new Grid(this.model, document.title, () => {
-      this.requestViewport()
-      this.placeEditor()
+      this.loader.load()
+      this.input.placeEditor()
       this.cellTools.draw()
       this.charts.place()
     })
     this.references = new References(this.editor, this.model, this.grid)
+    this.loader = new CellLoader(this.model, this.grid, request => this.connection.request(request))
+    this.input = new CellInput({
+      model: this.model,
+      grid: this.grid,
+      editor: this.editor,
+      references: this.references,
+      answers: this.answers,
+      connection: () => this.connection,
+      seen: () => this.seen,
+      canWrite: () => this.canWrite,
+      dispatch: command => this.dispatch(command),
+      request: request => this.request(request),
+      select: (selection, reveals) => this.select(selection, reveals),
+      notify: this.notify,
+    })
     this.cellTools = new CellTools({
       model: this.model,
       grid: this.grid,
@@ -161,7 +169,7 @@ export class SheetPage {
       name: () => this.session.name,
       dispatch: command => this.dispatch(command),
       find: name => this.request({ do: 'go', name }),
-      notify: this.say,
+      notify: this.notify,
       whenLoaded: run => this.whenLoaded(run),
     })
     this.tables = new Tables(document.id, this.model, this.grid, {
@@ -182,12 +190,28 @@ export class SheetPage {
       duplicate: sheet => this.inGrid(() => this.addSheet({ do: 'duplicate_sheet', sheet })),
       dispatch: command => this.dispatch(command),
       remove: ({ id, name }) => {
-        if (this.dispatch({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
+        if (this.dispatch({ do: 'delete_sheet', sheet: id })) this.notify(messages.grid.sheetDeleted(name))
       },
     })
+    this.actions = new SheetActions({
+      model: this.model,
+      grid: this.grid,
+      editor: this.editor,
+      tables: this.tables,
+      cellTools: this.cellTools,
+      copying: this.copying,
+      charts: this.charts,
+      canWrite: () => this.canWrite,
+      canComment: () => this.session.role !== 'read',
+      dispatch: command => this.dispatch(command),
+      request: request => this.request(request),
+      notify: this.notify,
+      inGrid: run => this.inGrid(run),
+      onPainterChange: isOn => this.tools.press('painter', isOn),
+    })
     this.tools = new Tools({
-      restyle: change => this.restyle(change),
-      actions: this.actions(),
+      restyle: change => this.actions.restyle(change),
+      actions: this.actions.handlers(),
       run: action => this.inGrid(action),
       settings: () => settingsOf(this.model, command => this.dispatch(command)),
       focus: () => this.focus(),
@@ -199,7 +223,7 @@ export class SheetPage {
     })
     const buttons = toolGroups('formulaBar', control =>
       control.id === 'more'
-        ? menuButton(control.label, () => this.items())
+        ? menuButton(control.label, () => this.actions.items())
         : toolButton(control, handlerFor({ search: () => runInOrder(() => this.find.open(this.canWrite)) }, control)),
     )
     this.parts = [
@@ -222,12 +246,13 @@ export class SheetPage {
         // Filter conditions depend on the user's locale.
         this.sendUser()
         this.tables.restore(question => this.connection.request(question))
-        this.publishPresence()
+        this.loader.resume()
+        this.sendSelection()
       },
       onClose: () => this.answers.onClose(),
-      onLost: () => this.say(messages.grid.lost),
-      onWaiting: command => this.showInput(command),
-      describe: command => this.describe(command),
+      onLost: () => this.notify(messages.grid.lost),
+      onWaiting: command => this.input.showInput(command),
+      describe: command => this.input.describe(command),
     })
     root.append(this.connection.journal.banner)
     this.parts.push(this.connection.journal.banner)
@@ -235,19 +260,17 @@ export class SheetPage {
       session.onUserChange(() => this.sendUser()),
       follow(this.grid, this.model, {
         select: (selection, isPointing, adds) => runInOrder(() => this.pick(selection, isPointing, adds)),
-        picked: () => runInOrder(() => this.paintFormat()),
-        follow: link => this.follow(link),
+        picked: () => runInOrder(() => this.actions.paintFormat()),
+        follow: link => this.actions.follow(link),
         expectsReference: () => this.editor.expectsReference,
-        edit: () => runInOrder(() => this.edit(null)),
-        menu: (x, y) => runInOrder(() => this.openMenu(x, y)),
-        resize: (axis, at, pixels) => this.resize(axis, at, pixels),
+        edit: () => runInOrder(() => this.input.edit(null)),
+        menu: (x, y) => runInOrder(() => this.actions.openMenu(x, y)),
+        resize: (axis, at, pixels) => this.actions.resize(axis, at, pixels),
         lines: this.tables,
       }),
+      this.keyboard().listen(),
+      this.listen(),
     ]
-    const onThemeChange = (): void => this.sendUser()
-    darkness.addEventListener('change', onThemeChange)
-    this.stops.push(() => darkness.removeEventListener('change', onThemeChange))
-    this.listen()
     this.nameBox.value = cellName(this.model.selection.active)
   }
 
@@ -265,16 +288,6 @@ export class SheetPage {
 
   // Incoming messages
 
-  private publishPresence(): void {
-    const { sheet } = this.model.view
-    if (sheet === '') return
-    // The service starts on the first sheet.
-    this.awaited = sheet
-    this.asked = null
-    this.requestViewport(true)
-    this.sendSelection()
-  }
-
   private sendUser(): void {
     const { name, color, device } = this.session
     this.connection.request({
@@ -288,8 +301,8 @@ export class SheetPage {
     })
   }
 
-  private applyUpdate(news: Update): void {
-    const update = this.withoutOtherSheets(news)
+  private applyUpdate(received: Update): void {
+    const update = this.loader.withoutOtherSheets(received)
     const before = this.model.view
     const selected = this.model.range()
     const [active] = selected
@@ -305,7 +318,7 @@ export class SheetPage {
       const followed = this.model.remapSelection(selected)
       if (JSON.stringify(followed) !== JSON.stringify(this.model.selection)) this.select(followed, false)
     }
-    this.followEditor(update)
+    this.input.followEditor(update)
     this.cellTools.applyUpdate(update)
     if (update.view !== undefined && update.view.sheet !== before.sheet) this.onSheetChange(before.sheet)
     else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.sendSelection()
@@ -328,7 +341,7 @@ export class SheetPage {
     this.copying.applyUpdate(update)
     this.tables.applyUpdate(update)
     update.notes?.forEach(note => this.onRejected(note))
-    for (const n of this.entered.keys()) if (n <= (update.done ?? 0)) this.entered.delete(n)
+    this.input.acknowledge(update.done ?? 0)
     if (update.sheets !== undefined || update.view !== undefined || update.write !== undefined) {
       this.tabs.draw(this.model.tabs, this.model.view.sheet, this.canWrite)
     }
@@ -337,37 +350,15 @@ export class SheetPage {
     this.answers.receive(update)
   }
 
-  /** After a reconnect, ignores data for other sheets until the previously active sheet arrives. */
-  private withoutOtherSheets(update: Update): Update {
-    if (this.awaited === null) return update
-    if (update.sheets?.some(({ id, properties }) => id === this.awaited && !properties?.hidden) === false) this.awaited = null
-    if (update.view?.sheet === this.awaited) this.awaited = null
-    if (this.awaited === null) return update
-    const {
-      view: _1,
-      sizes: _2,
-      used: _3,
-      cells: _4,
-      charts: _5,
-      cell_notes: _6,
-      rules: _7,
-      frozen: _8,
-      filter: _9,
-      groups: _10,
-      ...rest
-    } = update
-    return rest
-  }
-
   /** Handles a sheet switch, made by the user or because the previous sheet was deleted. */
   private onSheetChange(before: string): void {
-    this.asked = null
+    this.loader.reset()
     this.model.more = []
     if (before === '') return this.onReady()
     const home = this.editor.isEditing && this.editor.cell?.sheet === this.model.view.sheet ? this.editor.cell.at : undefined
     const active: CellPosition = home ?? [0, 0]
     this.select({ active, extent: active }, true)
-    this.placeEditor()
+    this.input.placeEditor()
   }
 
   /** Releases buffered keystrokes once the service has the user's number format. */
@@ -387,46 +378,23 @@ export class SheetPage {
     this.session.report({ notice: canWrite ? '' : readOnlyMessage(this.session.role) })
   }
 
-  /** Shows the active cell's content in the formula bar. Never falls back to its displayed value. */
+  /** Shows the active cell's address and content. */
   private showContent(): void {
-    const { model } = this
-    const {
-      view: { sheet },
-      selection: { active },
-    } = model
-    this.editor.show(
-      { sheet, cell: model.activeContent?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.seen },
-      model.inputText(this.connection.pendingCommands),
-    )
-    if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
-  }
-
-  /**
-   * Adjusts the position of the cell being edited, and its references, when rows or columns are inserted or
-   * deleted.
-   */
-  private followEditor({ layout_id: layout, draft }: Update): void {
-    if (draft !== undefined) this.editor.follow(draft)
-    const request = layout === undefined ? null : this.editor.moveTo(layout)
-    // Buffer input so that a formula never mixes addresses from two layouts.
-    if (request !== null) this.request(request)
-    const { cell, isEditing } = this.editor
-    const at = isEditing && cell?.sheet === this.model.view.sheet ? this.model.position(cell.cell) : null
-    if (cell === null || at === null || String(at) === String(cell.at)) return
-    cell.at = at
-    this.select({ active: at, extent: at }, false)
+    this.input.showContent()
+    if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(this.model.selection.active)
   }
 
   private onRejected({ n, code, words: reason }: NoticeView): void {
     const known = messages.grid.refusals as Record<string, string>
-    if (code === 'extended') return this.say(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
+    if (code === 'extended')
+      return this.notify(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
     if (code === 'removed')
-      return this.say(
+      return this.notify(
         messages.tables.removed(Number(reason)),
         n === this.lastCommand && reason !== '0' ? this.undoAction : undefined,
       )
-    if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
-    const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
+    if (['emptied', 'partial'].includes(code)) return this.notify(known[code] ?? messages.formatting.emptied)
+    const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.input.enteredBy(n)]
     // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
     const canMend =
       ['formula', 'not_listed', 'moved'].includes(code) &&
@@ -436,45 +404,23 @@ export class SheetPage {
     if (entered !== undefined && canMend && entered.target.sheet === this.model.view.sheet) {
       this.select({ active: entered.target.at, extent: entered.target.at }, true)
       this.editor.reopen(code === 'moved' ? { ...entered.target, layout: this.model.layout } : entered.target, entered.text)
-      this.followEditor({ layout_id: this.model.layout })
-      this.say(why)
+      this.input.followEditor({ layout_id: this.model.layout })
+      this.notify(why)
     } else {
-      this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${messages.grid.youTyped(entered.text)}`)
+      this.notify(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${messages.grid.youTyped(entered.text)}`)
     }
     // The input was already shown optimistically.
     this.charts.reset()
-    this.asked = null
-    this.requestViewport(true)
+    this.loader.reload()
     if (!this.editor.isEditing) this.answers.wait()
   }
 
   // Outgoing messages
 
-  /** Requests the visible cells plus a margin, unless already loaded. */
-  private requestViewport(anew = false): void {
-    const seen = this.grid.visible()
-    const { view, rows, cols } = this.model
-    if (view.sheet === '' || (!anew && this.model.covers(seen))) return
-    if (this.asked !== null && contains(this.asked, seen)) return
-    const around = {
-      top: Math.max(0, seen.top - MARGIN.rows),
-      bottom: Math.min(rows.count, seen.bottom + 1 + MARGIN.rows),
-      left: Math.max(0, seen.left - MARGIN.cols),
-      right: Math.min(cols.count, seen.right + 1 + MARGIN.cols),
-    }
-    this.asked = { ...around, bottom: around.bottom - 1, right: around.right - 1 }
-    this.connection.request({
-      do: 'look',
-      sheet: view.sheet,
-      rows: [around.top, around.bottom],
-      cols: [around.left, around.right],
-    })
-  }
-
   private dispatch(command: Command): boolean {
     if (!this.canWrite) return false
     const isTaken = this.connection.dispatch({ seen: this.seen, ...command })
-    if (!isTaken) this.say(messages.grid.notOffline)
+    if (!isTaken) this.notify(messages.grid.notOffline)
     else if (isMoving(command)) this.answers.wait()
     this.lastCommand = this.connection.last
     this.notice.removeAction()
@@ -484,7 +430,7 @@ export class SheetPage {
 
   /** Sends a request whose response moves the selection or focus. Buffers input until then. */
   private request(question: SheetRequest, first?: () => void): void {
-    if (!this.connection.isOpen) return this.say(messages.grid.notOffline)
+    if (!this.connection.isOpen) return this.notify(messages.grid.notOffline)
     this.connection.request(question)
     this.answers.wait(first)
   }
@@ -510,7 +456,7 @@ export class SheetPage {
     if (sheet === this.model.view.sheet) return first?.()
     // While a formula is being edited, switching sheets is a way to select cells to reference.
     if (!this.editor.expectsReference) this.editor.enter()
-    this.asked = null
+    this.loader.reset()
     this.request({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
   }
 
@@ -557,6 +503,15 @@ export class SheetPage {
     else this.grid.focus()
   }
 
+  /** Runs a button or menu action. Later keystrokes go to the grid, not the button. */
+  private inGrid(run: () => void): void {
+    runInOrder(() => {
+      this.editor.enter()
+      this.focus()
+      run()
+    })
+  }
+
   private onEnd({ sheet, at: from }: Target, step: Step, key: string): void {
     const isHome = sheet === this.model.view.sheet
     this.references.show()
@@ -571,309 +526,44 @@ export class SheetPage {
     })
   }
 
-  private enter(target: Target, text: string): void {
-    // While offline, cells that were not downloaded appear empty even if they have content.
-    const seen = !this.connection.isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
-    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
-    if (!this.dispatch(command)) return
-    this.entered.set(this.connection.last, { target, text })
-    this.showInput(command)
-  }
-
-  /** Returns a user-facing description of a command that can be queued. */
-  private describe(command: Command): string {
-    if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
-    if (command.do !== 'type') return messages.kept.resize
-    const sheet = this.model.tabs.find(({ id }) => id === command.sheet)?.name ?? ''
-    const at = command.sheet === this.model.view.sheet ? this.model.position(command.at) : null
-    return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
-  }
-
-  /** Shows input optimistically until the service updates its cell. */
-  private showInput(command: Command): void {
-    if (command.do !== 'type') return
-    const { sheet, text } = command
-    const at = this.model.position(command.at)
-    // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
-    // was lost.
-    if (at === null || sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
-    const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
-    this.model.put({ ...known, text })
-    this.grid.draw(true)
-  }
-
-  /** Edits the active cell, starting from `text` or else from its content once loaded. */
-  private edit(text: string | null): void {
-    if (!this.canWrite) return
-    this.grid.reveal(this.model.selection.active)
-    if (text === null) this.withContent(() => this.editor.begin(null))
-    else this.editor.begin(text)
-  }
-
-  private withContent(run?: () => void): void {
-    const isKnown = (): boolean => this.model.inputText(this.connection.pendingCommands) !== null
-    if (isKnown()) return run?.()
-    this.answers.wait(() => (isKnown() ? run?.() : this.say(messages.grid.notOffline)))
-  }
-
-  private placeEditor(): void {
-    const { field, cell, isEditing } = this.editor
-    if (!isEditing || cell === null) return
-    queueMicrotask(() => this.references.show())
-    const isHere = cell.sheet === this.model.view.sheet
-    if (field.hidden === isHere && !isHere) field.hidden = true
-    if (!isHere || field.hidden) return
-    const box = this.grid.cellBox(cell.at)
-    this.editor.place(box, this.grid.element.clientWidth + this.grid.element.scrollLeft - box.left - 12)
-  }
-
-  // Commands
-
-  /** Formats the selected cells. */
-  private restyle(change: Restyle): void {
-    runInOrder(() => {
-      const { active, extent } = this.model.selection
-      if (change.do === 'merge' && String(active) === String(extent)) return this.say(messages.formatting.mergeHint)
-      this.editor.enter()
-      for (const range of this.ranges()) this.dispatch({ ...change, sheet: this.model.view.sheet, range })
-    })
-  }
-
-  private setPainter(source: SheetPage['painter']): void {
-    this.painter = source
-    this.tools.press('painter', source !== null)
-    this.grid.element.classList.toggle('is-painting', source !== null)
-  }
-
-  private paintFormat(): void {
-    if (this.painter === null) return
-    this.dispatch({ do: 'paint_format', sheet: this.model.view.sheet, range: this.model.range(), ...this.painter })
-    this.setPainter(null)
-  }
-
-  private openRules(): void {
-    const {
-      view: { sheet },
-      rules,
-      selection: { active, extent },
-    } = this.model
-    const range = this.model.range()
-    openRules(rangeName([active, extent]), rules, {
-      add: (test, values, style) => this.dispatch({ do: 'add_rule', sheet, range, test, values, style }),
-      remove: rule => this.dispatch({ do: 'remove_rule', sheet, rule }),
-    })
-  }
-
-  private fill(axis: Axis): void {
-    this.dispatch({ do: 'fill', sheet: this.model.view.sheet, range: this.model.range(), axis })
-  }
-
-  private resize(axis: Axis, at: number, pixels: number): void {
-    const cell = this.model.name(axis === 'rows' ? [at, 0] : [0, at])
-    this.dispatch({ do: 'resize', sheet: this.model.view.sheet, range: [cell, cell], axis, pixels })
-  }
-
-  private clear(): void {
-    for (const range of this.ranges()) this.dispatch({ do: 'clear', sheet: this.model.view.sheet, range })
-  }
-
-  private ranges(): Range[] {
-    return [...this.model.moreRanges(), this.model.range()]
-  }
-
-  /** Opens a URL or jumps to a cell. */
-  private follow(link: string): void {
-    if (link.startsWith('#')) this.request({ do: 'go', name: link.slice(1) })
-    else open(link, '_blank', 'noopener,noreferrer')
-  }
-
-  /** Handlers for the toolbar and the cell menu. */
-  private actions(): Actions {
-    const { model } = this
-    return {
-      ...dimensionActions(model, command => this.dispatch(command)),
-      ...this.tables.actions(),
-      ...this.cellTools.actions(),
-      undo: () => this.dispatch({ do: 'undo' }),
-      redo: () => this.dispatch({ do: 'redo' }),
-      ...this.copying.actions(),
-      painter: () => this.setPainter(this.painter === null ? { from_sheet: model.view.sheet, from: model.range() } : null),
-      clear: () => this.clear(),
-      fillDown: () => this.fill('rows'),
-      fillRight: () => this.fill('cols'),
-      openLink: () => this.link !== undefined && this.follow(this.link),
-      removeLink: () => this.restyle({ do: 'format', change: { link: null } }),
-      conditions: () => this.openRules(),
-      chart: () => this.charts.insert(),
-      goToChart: () => this.charts.first?.focus(),
-      table: () => this.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
-      freeze: () => this.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, at: model.range()[0] }),
-    }
-  }
-
-  /** The active cell's link. */
-  private get link(): string | undefined {
-    return this.model.cell(...this.model.selection.active)?.link
-  }
-
-  private items(): MenuItem[] {
-    const conditions = {
-      ...selectionConditions(this.model),
-      edit: this.canWrite,
-      comment: this.session.role !== 'read',
-      link: this.link !== undefined,
-      chart: this.charts.first !== undefined,
-    }
-    return menuItems('cellMenu', conditions, this.actions(), action => this.inGrid(action))
-  }
-
-  /** Runs a button or menu action. Later keystrokes go to the grid, not the button. */
-  private inGrid(run: () => void): void {
-    runInOrder(() => {
-      this.editor.enter()
-      this.focus()
-      run()
-    })
-  }
-
-  private openMenu(x: number, y: number): void {
-    openMenu(messages.grid.actions, this.items(), { left: x, right: x, top: y, bottom: y }, { focus: () => this.grid.focus() })
-  }
-
   // Events
 
-  private listen(): void {
-    const { element } = this.grid
-    element.addEventListener('keydown', event => {
-      if (event.target !== this.editor.field) this.onKeyDown(event)
+  private keyboard(): SheetKeyboard {
+    return new SheetKeyboard({
+      model: this.model,
+      grid: this.grid,
+      editor: this.editor,
+      input: this.input,
+      tabRun: this.tabRun,
+      answers: this.answers,
+      actions: this.actions,
+      tools: this.tools,
+      tables: this.tables,
+      cellTools: this.cellTools,
+      copying: this.copying,
+      dispatch: command => this.dispatch(command),
+      request: request => this.request(request),
+      hasPendingCommands: () => this.connection.pendingCommands.length > 0,
+      select: (selection, reveals) => this.select(selection, reveals),
+      show: sheet => this.show(sheet),
+      addSheet: () => this.addSheet(),
+      openFind: () => this.find.open(this.canWrite),
+      focusNameBox: () => this.nameBox.focus(),
+      leaveGrid: () => this.tabs.element.querySelector<HTMLElement>('[tabindex="0"]')?.focus(),
     })
-    const stopClipboard = onClipboard(
-      target => target !== this.editor.field && this.grid.hasFocus,
-      cut => this.copying.copy(cut),
-      (forms, at, mode) => this.copying.paste(forms, at, mode),
-    )
-    // IMEs and on-screen keyboards send text without key events.
-    element.addEventListener('beforeinput', event => {
-      if (event.target === this.editor.field || event.inputType !== 'insertText' || event.data === null) return
-      event.preventDefault()
-      this.onInput(event.data)
-    })
-    const { root } = this
-    const write = (): void => this.focus()
-    root.addEventListener('writing', write)
+  }
+
+  /** Handles requests for focus and printing, and theme changes. Returns a function that stops listening. */
+  private listen(): () => void {
+    const listeners = new AbortController()
+    const { signal } = listeners
     const onPrint = (event: Event): void => {
       event.preventDefault()
       void this.copying.print()
     }
-    root.addEventListener('printing', onPrint)
-    this.stops.push(() => {
-      root.removeEventListener('printing', onPrint)
-      root.removeEventListener('writing', write)
-      stopClipboard()
-    })
-  }
-
-  private onKeyDown(event: KeyboardEvent): void {
-    // IME keystrokes deliver their text later.
-    if (event.defaultPrevented || event.isComposing || event.keyCode === 229) return
-    const letter = letterOf(event)
-    if (letter !== null) {
-      event.preventDefault()
-      return letter === ' ' && event.shiftKey ? this.select(selectedLines(this.model, 'rows'), false) : this.onInput(letter)
-    }
-    if (this.tables.onKeyDown(event) || this.cellTools.onKeyDown(event)) return event.preventDefault()
-    const { key, shiftKey, altKey } = event
-    const control = event.ctrlKey || event.metaKey
-    const way = jump(event)
-    const seen = this.grid.visible()
-    const page = this.model.rows.offset(seen.bottom) - this.model.rows.offset(seen.top + 1)
-    const to = (): Selection | null => (altKey ? null : moveSelection(event, this.model, page))
-    const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
-    if (way !== null) this.request({ do: 'jump', way, extend: shiftKey })
-    // The last edit may have changed where the data ends.
-    else if (key === 'End' && this.connection.pendingCommands.length > 0) this.answers.wait(move)
-    else if (to() !== null) move()
-    else if (control) {
-      if (!this.tools.onKeyDown(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
-    } else if (key === 'F2') this.edit(null)
-    else if (key === 'F6') this.nameBox.focus()
-    else if (key === 'Escape' && this.painter !== null) this.setPainter(null)
-    else if (key === 'Escape') this.leave()
-    else if (key === 'Delete' || key === 'Backspace') this.clear()
-    else if (key === 'ContextMenu' || (key === 'F10' && shiftKey)) this.openMenuAtCell()
-    else if (key === 'F11' && shiftKey) this.addSheet()
-    else return
-    event.preventDefault()
-  }
-
-  /** Handles text typed in the grid. */
-  private onInput(text: string): void {
-    if (!this.editor.isEditing) return this.edit(text)
-    this.editor.focus()
-    type(text)
-  }
-
-  private shortcut(key: string, shift: boolean): boolean {
-    const { model } = this
-    switch (key) {
-      case 'b':
-        this.restyle({ do: 'bold' })
-        break
-      case 'i':
-        this.restyle({ do: 'italic' })
-        break
-      case 'z':
-        this.dispatch({ do: shift ? 'redo' : 'undo' })
-        break
-      case 'y':
-        this.dispatch({ do: 'redo' })
-        break
-      case ';':
-      case ':':
-        this.dispatch({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
-        break
-      case 'd':
-        this.fill('rows')
-        break
-      case 'r':
-        this.fill('cols')
-        break
-      case 'f':
-      case 'h':
-        this.find.open(this.canWrite)
-        break
-      case 'p':
-        void this.copying.print()
-        break
-      case 'g':
-        this.nameBox.focus()
-        break
-      case 'a':
-        this.select(wholeLines(model, 'rows', 0, model.rows.count - 1), false)
-        break
-      case ' ':
-        this.select(shift ? wholeLines(model, 'rows', 0, model.rows.count - 1) : selectedLines(model, 'cols'), false)
-        break
-      case 'pageup':
-      case 'pagedown': {
-        const tabs = model.tabs.filter(({ properties }) => !properties?.hidden)
-        const at = tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
-        if (tabs[at] !== undefined) this.show(tabs[at].id)
-        break
-      }
-      default:
-        return false
-    }
-    return true
-  }
-
-  /** Escape focuses the grid as a whole. From there, Tab leaves it. */
-  private leave(): void {
-    this.tabs.element.querySelector<HTMLElement>('[tabindex="0"]')?.focus()
-  }
-
-  private openMenuAtCell(): void {
-    const { left, bottom } = this.grid.positionOf(this.model.selection.active)
-    this.openMenu(left + 8, bottom)
+    this.root.addEventListener('writing', () => this.focus(), { signal })
+    this.root.addEventListener('printing', onPrint, { signal })
+    darkness.addEventListener('change', () => this.sendUser(), { signal })
+    return () => listeners.abort()
   }
 }

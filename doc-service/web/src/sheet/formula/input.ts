@@ -1,0 +1,144 @@
+// Connects the cell editor to the sheet: opens it on the active cell, keeps it there, and sends its input.
+
+import { messages } from '../../messages'
+import type { Grid } from '../grid/grid'
+import type { Model, Selection } from '../model'
+import { cellName } from '../names'
+import type { SheetConnection } from '../sync/connection'
+import type { PendingRequests } from '../sync/pending-requests'
+import type { Command, SheetRequest, Update } from '../sync/requests'
+import type { Editor, Target } from './editor'
+import type { References } from './references'
+
+interface Page {
+  model: Model
+  grid: Grid
+  editor: Editor
+  references: References
+  answers: PendingRequests
+  connection: () => SheetConnection
+  /** A token from the service that identifies the values currently displayed. */
+  seen: () => string | undefined
+  canWrite: () => boolean
+  dispatch: (command: Command) => boolean
+  request: (request: SheetRequest) => void
+  select: (selection: Selection, reveals: boolean) => void
+  notify: (text: string) => void
+}
+
+/** Text that the user entered in a cell. */
+interface Entered {
+  target: Target
+  text: string
+}
+
+/** The user's input into cells. */
+export class CellInput {
+  /** Unacknowledged input, by command number. The service may reject it. */
+  private readonly entered = new Map<number, Entered>()
+
+  constructor(private readonly page: Page) {}
+
+  /** Returns the input that a command contains, until the command is acknowledged. */
+  enteredBy(command: number): Entered | undefined {
+    return this.entered.get(command)
+  }
+
+  /** Forgets the input of all commands up to and including this one. */
+  acknowledge(last: number): void {
+    for (const command of this.entered.keys()) if (command <= last) this.entered.delete(command)
+  }
+
+  /** Shows the active cell's content in the formula bar. Never falls back to its displayed value. */
+  showContent(): void {
+    const { model } = this.page
+    const {
+      view: { sheet },
+      selection: { active },
+    } = model
+    this.page.editor.show(
+      { sheet, cell: model.activeContent?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.page.seen() },
+      model.inputText(this.page.connection().pendingCommands),
+    )
+  }
+
+  /**
+   * Adjusts the position of the cell being edited, and its references, when rows or columns are inserted or
+   * deleted.
+   */
+  followEditor({ layout_id: layout, draft }: Update): void {
+    const { model, editor } = this.page
+    if (draft !== undefined) editor.follow(draft)
+    const request = layout === undefined ? null : editor.moveTo(layout)
+    // Buffer input so that a formula never mixes addresses from two layouts.
+    if (request !== null) this.page.request(request)
+    const { cell, isEditing } = editor
+    const at = isEditing && cell?.sheet === model.view.sheet ? model.position(cell.cell) : null
+    if (cell === null || at === null || String(at) === String(cell.at)) return
+    cell.at = at
+    this.page.select({ active: at, extent: at }, false)
+  }
+
+  /** Sends committed input to the service. */
+  enter(target: Target, text: string): void {
+    // While offline, cells that were not downloaded appear empty even if they have content.
+    const seen = !this.page.connection().isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
+    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
+    if (!this.page.dispatch(command)) return
+    this.entered.set(this.page.connection().last, { target, text })
+    this.showInput(command)
+  }
+
+  /** Returns a user-facing description of a command that can be queued. */
+  describe(command: Command): string {
+    const { model } = this.page
+    if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
+    if (command.do !== 'type') return messages.kept.resize
+    const sheet = model.tabs.find(({ id }) => id === command.sheet)?.name ?? ''
+    const at = command.sheet === model.view.sheet ? model.position(command.at) : null
+    return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
+  }
+
+  /** Shows input optimistically until the service updates its cell. */
+  showInput(command: Command): void {
+    const { model } = this.page
+    if (command.do !== 'type') return
+    const { sheet, text } = command
+    const at = model.position(command.at)
+    // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
+    // was lost.
+    if (at === null || sheet !== model.view.sheet || (text.startsWith('=') && this.page.connection().isOpen)) return
+    const { typed: _1, long: _2, ...known } = model.cell(...at) ?? { at }
+    model.put({ ...known, text })
+    this.page.grid.draw(true)
+  }
+
+  /** Edits the active cell, starting from `text` or else from its content once loaded. */
+  edit(text: string | null): void {
+    const { editor } = this.page
+    if (!this.page.canWrite()) return
+    this.page.grid.reveal(this.page.model.selection.active)
+    if (text === null) this.withContent(() => editor.begin(null))
+    else editor.begin(text)
+  }
+
+  /** Runs a callback once the active cell's editable text is available. */
+  withContent(run?: () => void): void {
+    const isKnown = (): boolean => this.page.model.inputText(this.page.connection().pendingCommands) !== null
+    if (isKnown()) return run?.()
+    this.page.answers.wait(() => (isKnown() ? run?.() : this.page.notify(messages.grid.notOffline)))
+  }
+
+  /** Positions the editor over its cell, and highlights the formula's references. */
+  placeEditor(): void {
+    const { grid, editor } = this.page
+    const { field, cell, isEditing } = editor
+    if (!isEditing || cell === null) return
+    queueMicrotask(() => this.page.references.show())
+    const isHere = cell.sheet === this.page.model.view.sheet
+    if (field.hidden === isHere && !isHere) field.hidden = true
+    if (!isHere || field.hidden) return
+    const box = grid.cellBox(cell.at)
+    editor.place(box, grid.element.clientWidth + grid.element.scrollLeft - box.left - 12)
+  }
+}
