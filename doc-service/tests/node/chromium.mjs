@@ -95,7 +95,7 @@ export async function accessible (page) {
 export const text = page => page.locator('.cm-content').evaluateAll(all => all[0]?.cmTile.root.view.state.doc.toString() ?? '')
 
 /** The save status label. */
-export const status = page => page.locator('.saving-words')
+export const status = page => page.locator('.saving-label')
 
 /** Waits until a condition holds. */
 export async function until (what, isSo) {

@@ -29,12 +29,12 @@ export function allUsers(awareness: Awareness): { self: User; peers: Peer[] } {
       return { client, state, person: { ...createUser(user.name, user.color), id, device } }
     })
     .sort((one, other) => one.client - other.client)
-  const said = new Set(all.map(({ person }) => person.color))
+  const requested = new Set(all.map(({ person }) => person.color))
   const given = new Map<string, string>()
   const taken = new Set<string>()
   for (const peer of all) {
     const key = userKey(peer.person)
-    const color = given.get(key) ?? freeColor(peer.person.color, taken, said)
+    const color = given.get(key) ?? freeColor(peer.person.color, taken, requested)
     taken.add(color)
     given.set(key, color)
     peer.person = { ...peer.person, color }
@@ -49,10 +49,10 @@ export function uniqueUsers(self: User, peers: Peer[]): User[] {
   return [...people.set(userKey(self), self).values()]
 }
 
-function freeColor(wanted: string, taken: Set<string>, said: Set<string>): string {
+function freeColor(wanted: string, taken: Set<string>, requested: Set<string>): string {
   if (!taken.has(wanted)) return wanted
   const start = Math.max(0, PALETTE.indexOf(wanted))
   const free = [...PALETTE.slice(start), ...PALETTE.slice(0, start)].filter(color => !taken.has(color))
   // Prefer unused colors, so that no other user's color has to change.
-  return free.find(color => !said.has(color)) ?? free[0] ?? wanted
+  return free.find(color => !requested.has(color)) ?? free[0] ?? wanted
 }

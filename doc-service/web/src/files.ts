@@ -6,7 +6,7 @@ import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WOR
 import type { CsvDialect, Format, ImportedDocument, Losses, LossPlaces, Preview } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
-import { fill, h, notify } from './ui/dom'
+import { fill, h, setText } from './ui/dom'
 
 /** Prompts for a file and imports it as a document. */
 export function openFile(): void {
@@ -79,7 +79,7 @@ async function openText(file: File): Promise<void> {
   }
   const first = await fetchPreview({})
   const table = h('table', {})
-  const trouble = h('p', { class: 'error', role: 'alert' })
+  const errorText = h('p', { class: 'error', role: 'alert' })
   const show = ({ rows }: Preview): void => {
     const columns = Math.max(...rows.map(row => row.length), 1)
     const cells = (row: string[]): HTMLElement[] => Array.from({ length: columns }, (_, at) => h('td', {}, row[at] ?? ''))
@@ -118,9 +118,9 @@ async function openText(file: File): Promise<void> {
   const refresh = async (): Promise<void> => {
     try {
       show(await fetchPreview(form()))
-      notify(trouble, '')
+      setText(errorText, '')
     } catch (error) {
-      notify(trouble, (error as Error).message)
+      setText(errorText, (error as Error).message)
     }
   }
   show(first)
@@ -136,7 +136,7 @@ async function openText(file: File): Promise<void> {
         field(messages.files.decimal, decimal),
       ),
       h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': messages.files.preview }, table),
-      trouble,
+      errorText,
     ],
     { label: messages.files.open, run: async () => await create(file, form()) },
   )

@@ -30,7 +30,7 @@ export class Socket {
   private parts: Uint8Array[] = []
   private watch: ReturnType<typeof setInterval> | undefined
   private secondsLeft = Math.min(SILENCE_S_MAX + failed, CONNECT_S_MAX)
-  private isHeard = false
+  private hasReceived = false
   private isClosed = false
 
   constructor(
@@ -81,7 +81,7 @@ export class Socket {
 
   private receive(data: string | ArrayBuffer): void {
     this.secondsLeft = SILENCE_S_MAX
-    this.isHeard = true
+    this.hasReceived = true
     failed = 0
     const isText = typeof data === 'string'
     if (!isText && new Uint8Array(data)[0] === PART) {
@@ -99,7 +99,7 @@ export class Socket {
   }
 
   private end(code: number, reason: string): void {
-    if (!this.isHeard) failed++
+    if (!this.hasReceived) failed++
     this.close()
     this.onclose?.({ code, reason })
   }

@@ -23,7 +23,7 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
     if (name === 'outline')
       return assert.equal(
         outline(read(before))
-          .map(({ level, words }) => `${level} ${words}`)
+          .map(({ level, text }) => `${level} ${text}`)
           .join('¶'),
         after,
       )

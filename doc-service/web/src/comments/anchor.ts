@@ -50,7 +50,7 @@ export function locate(text: string, { quote, before, after, unique }: Quotation
 }
 
 /** Returns the index of a substring if it occurs exactly once, otherwise -1. */
-function uniqueMatch(text: string, words: string): number {
-  const first = text.indexOf(words)
-  return text.includes(words, first + 1) ? -1 : first
+function uniqueMatch(text: string, quote: string): number {
+  const first = text.indexOf(quote)
+  return text.includes(quote, first + 1) ? -1 : first
 }

@@ -11,7 +11,7 @@ import type { Action, Anchor } from './thread'
 import { isDraft, quoteOf } from './thread'
 import type { UnsentAction } from './unsent'
 
-const words = messages.comments
+const labels = messages.comments
 
 /** The data shown on a card. */
 export interface Card {
@@ -78,20 +78,20 @@ export class CardView {
     const shown = { anchor: thread.anchor, suggestion }
     const command = (name: (typeof actions)[number]): Action =>
       name === 'accept' ? { do: name, thread: id, ...shown } : { do: name, thread: id }
-    const buttons = (): HTMLElement[] => actions.map(name => button(words[name], () => on.send(command(name))))
-    const link = { type: 'button', class: 'comment-quote', 'aria-label': words.goTo(quote), onclick: () => on.reveal(id) }
+    const buttons = (): HTMLElement[] => actions.map(name => button(labels[name], () => on.send(command(name))))
+    const link = { type: 'button', class: 'comment-quote', 'aria-label': labels.goTo(quote), onclick: () => on.reveal(id) }
     add([quote, actions], () => row(h('button', link, h('span', {}, quote)), ...(suggestion == null ? buttons() : [])))
     if (suggestion != null && !isDraft(thread))
-      paragraph('suggestion', suggestion === '' ? words.deleteWords : `${words.replaceWith}: ${suggestion}`)
+      paragraph('suggestion', suggestion === '' ? labels.deleteWords : `${labels.replaceWith}: ${suggestion}`)
     for (const comment of thread.comments) {
       add(comment, () => byline(id, comment, on))
       const editor = composers.find(it => it.edited?.id === comment.id)
       if (editor === undefined) paragraph('text', comment.text, comment.id)
       else children.add(editor.element)
-      paragraph('mentions', comment.mentions && words.mentions(comment.mentions.map(nameOf).join(', ')), comment.id)
+      paragraph('mentions', comment.mentions && labels.mentions(comment.mentions.map(nameOf).join(', ')), comment.id)
     }
     paragraph('state', stateOf(card))
-    paragraph('state', card.isWaiting && words.unsent)
+    paragraph('state', card.isWaiting && labels.unsent)
     if (suggestion != null && actions.length > 0) add([actions, shown], () => row(...buttons()))
     for (const { element } of composers) children.add(element)
     arrange(this.element, [...children])
@@ -105,31 +105,31 @@ export function rejectedCard({ command, refusal = '' }: UnsentAction, retry: () 
   return h(
     'article',
     { class: 'comment-card' },
-    h('p', { class: 'error', role: 'alert' }, words.refused(refusal)),
+    h('p', { class: 'error', role: 'alert' }, labels.refused(refusal)),
     ...texts.map(text => text && h('p', {}, text)),
-    row(button(messages.tryAgain, retry), button(words.discard, discard)),
+    row(button(messages.tryAgain, retry), button(labels.discard, discard)),
   )
 }
 
 function byline(thread: string, comment: Comment, on: Handlers): HTMLElement {
   const { id, author, time, edited, imported } = comment
   const items: MenuItem[] = []
-  if (comment.may_edit) items.push({ label: words.edit, run: () => on.edit(thread, comment) })
+  if (comment.may_edit) items.push({ label: labels.edit, run: () => on.edit(thread, comment) })
   if (comment.may_delete) {
-    const label = id === thread ? words.deleteThread : words.deleteComment
+    const label = id === thread ? labels.deleteThread : labels.deleteComment
     items.push({ label, isDangerous: true, run: () => on.send({ do: 'delete', thread, comment: id }) })
   }
-  const when = [time > 0 && formatMinute(time), edited && words.edited, imported && words.imported].filter(Boolean).join(' · ')
+  const when = [time > 0 && formatMinute(time), edited && labels.edited, imported && labels.imported].filter(Boolean).join(' · ')
   return row(
     h('div', { class: 'comment-author' }, h('b', {}, nameOf(author)), h('time', {}, when)),
-    items.length > 0 && menuButton(words.about, () => items),
+    items.length > 0 && menuButton(labels.about, () => items),
   )
 }
 
 function stateOf({ thread: { state, closed_by: by, anchor }, place }: Card): string | false {
-  if (state !== 'open') return words.closed[state](nameOf(by ?? {}))
-  if (place === undefined) return words.gone['text' in anchor ? 'text' : 'sheet']
-  return place.changed === true && words.changed
+  if (state !== 'open') return labels.closed[state](nameOf(by ?? {}))
+  if (place === undefined) return labels.gone['text' in anchor ? 'text' : 'sheet']
+  return place.changed === true && labels.changed
 }
 
 function decisions({ thread, place, role }: Card): Array<'resolve' | 'reopen' | 'accept' | 'reject'> {
@@ -144,5 +144,5 @@ function decisions({ thread, place, role }: Card): Array<'resolve' | 'reopen' | 
 /** Guests choose their own names, which could match a member's. */
 function nameOf({ name, link }: Author): string {
   if (link == null) return name ?? messages.someone
-  return name == null ? messages.history.aLink : words.guest(name)
+  return name == null ? messages.history.aLink : labels.guest(name)
 }

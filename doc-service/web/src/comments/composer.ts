@@ -8,7 +8,7 @@ import { button, row } from './card'
 import { completions } from './mentions'
 import { type Action, isDraft, quoteOf } from './thread'
 
-const words = messages.comments
+const labels = messages.comments
 
 export interface ComposerHandlers {
   /** Returns the names to suggest for mentions. */
@@ -23,7 +23,7 @@ export interface ComposerHandlers {
 export class Composer {
   private readonly suggestion: HTMLTextAreaElement | undefined
   private readonly text: HTMLTextAreaElement
-  private readonly options = h('div', { id: randomId(), class: 'comment-names', role: 'listbox', 'aria-label': words.mention })
+  private readonly options = h('div', { id: randomId(), class: 'comment-names', role: 'listbox', 'aria-label': labels.mention })
   private readonly confirm: HTMLButtonElement
   private readonly buttons: HTMLElement
   private matches: string[] = []
@@ -38,8 +38,8 @@ export class Composer {
   ) {
     this.text = h('textarea', {
       rows: 1,
-      placeholder: this.isReply ? words.replyHint : words.commentHint,
-      'aria-label': this.isReply ? words.yourReply : words.yourComment,
+      placeholder: this.isReply ? labels.replyHint : labels.commentHint,
+      'aria-label': this.isReply ? labels.yourReply : labels.yourComment,
       'aria-autocomplete': 'list',
       'aria-controls': this.options.id,
       oninput: () => {
@@ -50,7 +50,7 @@ export class Composer {
     })
     this.text.value = edited?.text ?? ''
     if (isDraft(thread) && thread.suggestion != null) this.suggestion = h('textarea', { rows: 1 }, thread.suggestion)
-    this.confirm = button(edited ? words.save : this.isReply ? words.reply : words.send, () => this.submit())
+    this.confirm = button(edited ? labels.save : this.isReply ? labels.reply : labels.send, () => this.submit())
     this.confirm.className = 'primary'
     this.buttons = row(
       button(messages.cancel, () => on.close(this)),
@@ -59,7 +59,7 @@ export class Composer {
     this.element = h(
       'div',
       { class: 'comment-composer', onkeydown: event => this.onKey(event), oninput: () => this.update() },
-      this.suggestion && h('label', { class: 'field' }, words.replaceWith, this.suggestion),
+      this.suggestion && h('label', { class: 'field' }, labels.replaceWith, this.suggestion),
       this.text,
       this.options,
       this.buttons,

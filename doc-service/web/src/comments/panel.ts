@@ -11,7 +11,7 @@ import type { Access, Comment, MemberList, Thread } from '../generated/http'
 import { messages } from '../messages'
 import { randomId } from '../random'
 import type { Session } from '../session'
-import { h, isMac, notify, setAttribute } from '../ui/dom'
+import { h, isMac, setAttribute, setText } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { arrange, button, CardView, type Handlers, rejectedCard, row } from './card'
 import { Composer, type ComposerHandlers } from './composer'
@@ -22,7 +22,7 @@ import { quoteOf } from './thread'
 import { Threads } from './threads'
 import { discard, onlyInTab, push, put, threadOf, type UnsentAction, unsent, withUnsent } from './unsent'
 
-const words = messages.comments
+const labels = messages.comments
 
 /** Idle time after edits and moves before anchors are resolved, so that typing is never delayed. */
 const CALM_MS = 400
@@ -52,19 +52,19 @@ export class Comments {
     {
       type: 'button',
       class: 'plain comments-button',
-      'aria-label': words.title,
+      'aria-label': labels.title,
       'aria-expanded': 'false',
       onclick: () => this.show(!this.isShown),
     },
     icon('comment'),
   )
   private readonly filters = (Object.keys(FILTERS) as Filter[]).map(name =>
-    h('button', { type: 'button', value: name, onclick: () => this.choose(name) }, words.filters[name]),
+    h('button', { type: 'button', value: name, onclick: () => this.choose(name) }, labels.filters[name]),
   )
   private readonly problem = h('p', { class: 'error', role: 'alert', hidden: true })
   private readonly cards = h('div')
-  private readonly empty = h('p', { class: 'quiet' }, words.empty)
-  private readonly more = button(words.more, () => this.choose(this.filter, this.limit + PAGE))
+  private readonly empty = h('p', { class: 'quiet' }, labels.empty)
+  private readonly more = button(labels.more, () => this.choose(this.filter, this.limit + PAGE))
   private readonly list = h('div', { class: 'comment-list' }, this.cards, this.empty, this.more)
   private readonly offer = h(
     'button',
@@ -73,7 +73,7 @@ export class Comments {
       class: 'comment-offer',
       hidden: true,
       tabindex: -1,
-      title: words.beginHint,
+      title: labels.beginHint,
       onmousedown: event => event.preventDefault(),
       onclick: () => this.begin(false),
     },
@@ -130,12 +130,12 @@ export class Comments {
     const startButton = (label: string, title: string, suggests: boolean): HTMLElement =>
       h('button', { type: 'button', title, onclick: () => this.begin(suggests) }, label)
     const beginning = row(
-      startButton(words.begin, `${words.beginHint} (${isMac ? '⌘⌥' : `${messages.ctrl}+Alt+`}M)`, false),
-      info.kind === 'text' && startButton(words.suggest, words.suggestHint, true),
+      startButton(labels.begin, `${labels.beginHint} (${isMac ? '⌘⌥' : `${messages.ctrl}+Alt+`}M)`, false),
+      info.kind === 'text' && startButton(labels.suggest, labels.suggestHint, true),
     )
     this.element = h(
       'aside',
-      { class: 'comments', 'aria-label': words.title, hidden: true },
+      { class: 'comments', 'aria-label': labels.title, hidden: true },
       h('div', { class: 'comment-tools' }, row(...this.filters)),
       this.problem,
       this.list,
@@ -216,7 +216,7 @@ export class Comments {
 
   /** Displays the error, if there is one. Returns true if there is no error. */
   private check(problem: string | false): boolean {
-    notify(this.problem, problem || '')
+    setText(this.problem, problem || '')
     this.problem.hidden = problem === false
     return problem === false
   }
@@ -227,8 +227,8 @@ export class Comments {
     this.show(true)
     review.subject?.show?.()
     const anchor = review.subject?.selected()
-    if (anchor === undefined) this.check(words.selectFirst[this.info.kind])
-    else if (this.check(isTooLong(quoteOf(anchor)) && words.tooLong(COMMENT_CHARS_MAX))) {
+    if (anchor === undefined) this.check(labels.selectFirst[this.info.kind])
+    else if (this.check(isTooLong(quoteOf(anchor)) && labels.tooLong(COMMENT_CHARS_MAX))) {
       this.composers = this.composers.filter(it => it.hasText)
       this.write({ id: randomId(), anchor, suggestion: suggests ? quoteOf(anchor) : undefined, state: 'open', comments: [] })
     }
@@ -252,7 +252,7 @@ export class Comments {
   private send(action: Action): boolean {
     const isLong = ('text' in action && isTooLong(action.text)) || (action.do === 'add' && isTooLong(action.suggestion))
     const isTaken = this.check(
-      isLong ? words.tooLong(COMMENT_CHARS_MAX) : !push(this.info.id, this.me.name, action) && words.tooMany,
+      isLong ? labels.tooLong(COMMENT_CHARS_MAX) : !push(this.info.id, this.me.name, action) && labels.tooMany,
     )
     void this.threads.sync()
     this.draw()
@@ -267,7 +267,7 @@ export class Comments {
     const threads = withUnsent(this.threads.saved, waiting)
     const count = threads.filter(FILTERS.open).length
     setAttribute(this.button, 'data-count', count > 0 && count)
-    this.button.title = words.count(count)
+    this.button.title = labels.count(count)
     this.button.classList.toggle('for-me', threads.some(FILTERS.mine))
     // A thread with a draft keeps its card, even if another user resolves or deletes it.
     const drafts = this.composers.filter(it => !it.isReply || it.hasText || it.hasFocus)

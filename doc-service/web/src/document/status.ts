@@ -3,7 +3,7 @@
 import { abortPolls } from '../api'
 import { messages } from '../messages'
 import type { Status } from '../session'
-import { fill, h, notify } from '../ui/dom'
+import { fill, h, setText } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { type Progress, SaveTracker } from './saving'
 
@@ -47,7 +47,7 @@ export class StatusLine {
   readonly banner = h('div', { class: 'banner', hidden: true })
   readonly element: HTMLElement
   private readonly saving = new SaveTracker()
-  private readonly label = h('span', { class: 'saving-words' })
+  private readonly label = h('span', { class: 'saving-label' })
   private readonly icon = h('span', { class: 'saving-icon' })
   private readonly calculation = h('span', { class: 'calculation', 'aria-live': 'polite' })
   private readonly summary = h('span', { class: 'summary' })
@@ -79,16 +79,16 @@ export class StatusLine {
     clearTimeout(this.timer)
     const now = performance.now()
     const [text, name] = label(this.status, this.saving.progress(now))
-    notify(this.label, text)
+    setText(this.label, text)
     if (this.shownIcon !== name) fill(this.icon, icon(name))
     this.shownIcon = name
     this.element.dataset.connection = this.status.connection
-    notify(this.calculation, this.status.connection === 'online' ? (this.status.calculation ?? '') : '')
-    notify(this.summary, this.status.summary)
-    const trouble = banner(this.status)
-    this.banner.hidden = trouble === ''
-    notify(this.banner, trouble)
-    notify(this.spoken, trouble)
+    setText(this.calculation, this.status.connection === 'online' ? (this.status.calculation ?? '') : '')
+    setText(this.summary, this.status.summary)
+    const warning = banner(this.status)
+    this.banner.hidden = warning === ''
+    setText(this.banner, warning)
+    setText(this.spoken, warning)
     const next = this.saving.changesInMs(now)
     if (next !== null) this.timer = setTimeout(() => this.show(), next + 1)
   }

@@ -13,7 +13,7 @@ import { formatMinute } from '../ui/time'
 import { nameOf } from './author'
 import { drawChanges } from './changes'
 
-const words = messages.history
+const labels = messages.history
 
 /** Version id of the current content. */
 const CURRENT = 'current'
@@ -25,19 +25,19 @@ export function openHistory(info: DocumentInfo): void {
 
 class History {
   private readonly attempts = new RequestRunner()
-  private readonly list = h('ul', { class: 'versions', 'aria-label': words.versions })
-  private readonly view = h('div', { class: 'changes', tabindex: 0, role: 'region', 'aria-label': words.content })
+  private readonly list = h('ul', { class: 'versions', 'aria-label': labels.versions })
+  private readonly view = h('div', { class: 'changes', tabindex: 0, role: 'region', 'aria-label': labels.content })
   private readonly legend = h('div', { class: 'legend' })
   private readonly done = h('div', { class: 'banner', role: 'status', hidden: true })
   private readonly restore = this.attempts.button(
-    words.restore,
+    labels.restore,
     () => this.revert(`versions/${this.chosen}/restore`),
-    words.restoreVersion,
+    labels.restoreVersion,
   )
   private versions: Version[] = []
   private hasOlder = false
   private chosen = CURRENT
-  private mode: keyof typeof words.modes = 'changes'
+  private mode: keyof typeof labels.modes = 'changes'
   /** Sequence number of the latest diff request. Stale responses are dropped. */
   private asked = 0
   /** The images and charts of a Markdown document. */
@@ -50,7 +50,10 @@ class History {
   }
 
   open(): void {
-    const modes = Object.entries(words.modes).filter(([mode]) => mode !== 'source' || this.figures) as [History['mode'], string][]
+    const modes = Object.entries(labels.modes).filter(([mode]) => mode !== 'source' || this.figures) as [
+      History['mode'],
+      string,
+    ][]
     const mode = this.attempts.choice(messages.view, modes, this.mode, async wanted => {
       this.mode = wanted
       await this.show(this.chosen)
@@ -59,10 +62,12 @@ class History {
       await this.request('POST', 'versions', { name })
       await this.attempts.run(() => this.read())
     }
-    const naming = this.attempts.button(words.nameVersion, () => promptText(words.nameCurrent, words.name, '', words.save, name))
+    const naming = this.attempts.button(labels.nameVersion, () =>
+      promptText(labels.nameCurrent, labels.name, '', labels.save, name),
+    )
     this.restore.className = 'primary'
     this.restore.disabled = true
-    const dialog = openDialog(words.titleOf(this.info.title), [
+    const dialog = openDialog(labels.titleOf(this.info.title), [
       h('div', { class: 'choices' }, mode, naming, this.restore),
       this.done,
       this.attempts.error,
@@ -112,12 +117,12 @@ class History {
       )
     fill(
       this.list,
-      row(CURRENT, words.current),
+      row(CURRENT, labels.current),
       ...this.versions.map(({ id, time, name, reason, authors }) =>
         row(
           id,
           name ?? formatMinute(time),
-          name === undefined ? words.reasons[reason] : formatMinute(time),
+          name === undefined ? labels.reasons[reason] : formatMinute(time),
           authors.map(nameOf).join(', '),
         ),
       ),
@@ -125,7 +130,7 @@ class History {
         h(
           'li',
           {},
-          this.attempts.button(words.older, () => this.readOlder()),
+          this.attempts.button(labels.older, () => this.readOlder()),
         ),
     )
   }
@@ -153,19 +158,19 @@ class History {
   }
 
   private authorButton(author: Author, color: string, since: number): HTMLElement {
-    const question = words.takeBackOf(nameOf(author))
+    const question = labels.takeBackOf(nameOf(author))
     const promptRevert = (): void => {
       const local = new Date(since - new Date(since).getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
       const time = h('input', { type: 'datetime-local', step: 1, value: local, required: true })
       const run = (): Promise<void> => this.revert('revert', { author, since: new Date(time.value).getTime() })
-      openDialog(question, [h('label', { class: 'field' }, words.since, time), h('p', { class: 'hint' }, words.takeBackHint)], {
-        label: words.takeBack,
+      openDialog(question, [h('label', { class: 'field' }, labels.since, time), h('p', { class: 'hint' }, labels.takeBackHint)], {
+        label: labels.takeBack,
         run,
       })
     }
     const button = this.attempts.button(nameOf(author), promptRevert)
     button.disabled = Object.keys(author).length === 0
-    if (!button.disabled) button.append(h('span', { class: 'quiet' }, ` · ${words.takeBack}…`))
+    if (!button.disabled) button.append(h('span', { class: 'quiet' }, ` · ${labels.takeBack}…`))
     button.style.setProperty('--person', color)
     return button
   }
@@ -174,11 +179,11 @@ class History {
   private async revert(part: string, body?: unknown): Promise<void> {
     const { undo } = await this.request<RestoreResult>('POST', part, body)
     this.done.hidden = false
-    if (undo === undefined) fill(this.done, words.nothingChanged)
+    if (undo === undefined) fill(this.done, labels.nothingChanged)
     else
       fill(
         this.done,
-        words.restored,
+        labels.restored,
         this.attempts.button(messages.undo, () => this.revert(`versions/${undo}/restore`)),
       )
     await this.attempts.run(() => this.read())

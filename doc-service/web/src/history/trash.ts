@@ -9,15 +9,15 @@ import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 import { nameOf } from './author'
 
-const words = messages.trash
+const labels = messages.trash
 
 /** Opens the dialog. Calls `restored` after a document is restored. */
 export function openTrash(onRestore: () => Promise<void>): void {
   const attempts = new RequestRunner()
-  const list = h('ul', { class: 'entries', 'aria-label': words.title })
+  const list = h('ul', { class: 'entries', 'aria-label': labels.title })
   const read = async (): Promise<void> => {
     const { documents } = await request<TrashList>('GET', '/trash', { wait: WAIT_MS.work })
-    fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, words.empty))
+    fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, labels.empty))
   }
   const row = ({ id, title, deleted, by }: TrashedDocument, at: number, all: TrashedDocument[]): HTMLElement => {
     const path = `/trash/${encodeURIComponent(id)}`
@@ -30,18 +30,18 @@ export function openTrash(onRestore: () => Promise<void>): void {
       await attempts.run(read)
     }
     const confirmAction = (): void => {
-      openDialog(words.question(title), [h('p', {}, words.foreverHint)], { label: words.forever, isDangerous: true, run })
+      openDialog(labels.question(title), [h('p', {}, labels.foreverHint)], { label: labels.forever, isDangerous: true, run })
     }
     // Requests identify a document only by id. If the id was reused, it refers to the most recent document.
     const isLast = all.findIndex(other => other.id === id) === at
     return entry(
       title,
       `${formatMinute(deleted)} · ${nameOf(by)}`,
-      isLast && attempts.button(words.restore, restore, `${words.restore}: ${title}`),
-      isLast && attempts.button(words.forever, confirmAction, `${words.forever}: ${title}`),
+      isLast && attempts.button(labels.restore, restore, `${labels.restore}: ${title}`),
+      isLast && attempts.button(labels.forever, confirmAction, `${labels.forever}: ${title}`),
     )
   }
-  openDialog(words.title, [h('p', { class: 'hint' }, words.hint), attempts.error, list]).className = 'medium'
+  openDialog(labels.title, [h('p', { class: 'hint' }, labels.hint), attempts.error, list]).className = 'medium'
   void attempts.run(read)
 }
 
@@ -53,14 +53,14 @@ export async function fetchNotice(id: string): Promise<Child[]> {
   const path = `/trash/${encodeURIComponent(id)}`
   const { title, can_restore } = await request<TrashStatus>('GET', path, { document: id })
   const requests = new RequestRunner()
-  const restore = requests.button(words.restore, async () => {
+  const restore = requests.button(labels.restore, async () => {
     await request('POST', `${path}/restore`, { document: id, wait: WAIT_MS.work })
     location.reload()
   })
   restore.className = 'primary'
   return [
-    h('h1', {}, words.isInTrash(title)),
-    h('p', {}, can_restore ? words.restoreHint : words.askOwner),
+    h('h1', {}, labels.isInTrash(title)),
+    h('p', {}, can_restore ? labels.restoreHint : labels.askOwner),
     can_restore && restore,
     requests.error,
   ]

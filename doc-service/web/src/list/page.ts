@@ -21,7 +21,7 @@ import { openInbox, readInbox } from '../team/inbox'
 import { askForName } from '../team/name'
 import { sharedDocumentIds, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
-import { fill, h, notify, setAttribute } from '../ui/dom'
+import { fill, h, setAttribute, setText } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton } from '../ui/menu'
 import { Row } from './row'
@@ -64,7 +64,7 @@ class List {
     onkeydown: event => this.navigate(event),
   })
   private readonly note = h('div', { class: 'empty', role: 'status' }, messages.opening)
-  private readonly trouble = h('div', { class: 'banner', role: 'alert', hidden: true })
+  private readonly errorBanner = h('div', { class: 'banner', role: 'alert', hidden: true })
   private readonly older = h(
     'button',
     { type: 'button', class: 'older', hidden: true, onclick: () => this.showOlder() },
@@ -127,7 +127,7 @@ class List {
       h(
         'main',
         { class: 'list' },
-        this.trouble,
+        this.errorBanner,
         h('div', { class: 'list-head' }, h('h1', {}, messages.documents), this.making),
         this.views,
         this.folderActions,
@@ -143,7 +143,7 @@ class List {
     watch({}, async () => {
       if (this.isReading) return false
       await this.read()
-      return this.trouble.hidden === true && (this.query === '' || this.found?.query === this.query)
+      return this.errorBanner.hidden === true && (this.query === '' || this.found?.query === this.query)
     })
     document.addEventListener('visibilitychange', () => {
       if (!document.hidden) void this.read()
@@ -163,13 +163,13 @@ class List {
     try {
       if (this.making.hidden) this.showAccess(await access())
       this.recent = await this.listing('')
-      this.trouble.hidden = true
+      this.errorBanner.hidden = true
       this.available = []
       this.making.hidden = !roleCanWrite(this.role)
       this.show()
       this.saveCopy(this.recent.documents)
       // The documents are more important, and the next change retries this.
-      void this.readTeamNews().catch(() => {})
+      void this.refreshInbox().catch(() => {})
       // Retry a failed search, and keep a view up to date.
       if ((this.found?.query !== this.query || this.searchText === '') && this.searchTimer === undefined) this.scheduleSearch()
     } catch (error) {
@@ -179,11 +179,11 @@ class List {
     }
   }
 
-  private async readTeamNews(): Promise<void> {
+  private async refreshInbox(): Promise<void> {
     if (this.rights?.team !== true) return
     const items = this.rights.member == null ? [] : await readInbox()
     const { title, titleWith } = messages.team.inbox
-    notify(this.inbox, items.length > 0 ? titleWith(items.length) : title)
+    setText(this.inbox, items.length > 0 ? titleWith(items.length) : title)
     this.inbox.classList.toggle('has-items', items.length > 0)
     if (this.inboxItems === JSON.stringify(items)) return
     this.shared = await readFolders()
@@ -250,7 +250,7 @@ class List {
     if (ids.length === 0) return void setStored(HAS_SHEET_EDITS, null)
     const { titleOf } = await import('../sheet/sync/journal')
     const links = await Promise.all(ids.map(async id => h('a', { href: pagePath(id) }, await titleOf(id))))
-    this.trouble.after(h('div', { class: 'banner unsaved' }, messages.kept.openToSave, ...links))
+    this.errorBanner.after(h('div', { class: 'banner unsaved' }, messages.kept.openToSave, ...links))
   }
 
   private showAccess(rights: Access): void {
@@ -416,7 +416,7 @@ class List {
     this.rows.hidden = found === 0
     if (found > 0) return
     const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.searchText)
-    if (this.known.size > 0) return notify(this.note, answer === undefined ? messages.searching : nothing)
+    if (this.known.size > 0) return setText(this.note, answer === undefined ? messages.searching : nothing)
     if (this.note.querySelector('h2') !== null) return
     fill(
       this.note,
@@ -439,15 +439,15 @@ class List {
       messages.tryAgain,
     )
     if (!refused) {
-      this.trouble.hidden = false
-      if (!this.trouble.textContent?.startsWith(error.message)) fill(this.trouble, h('span', {}, error.message), again)
+      this.errorBanner.hidden = false
+      if (!this.errorBanner.textContent?.startsWith(error.message)) fill(this.errorBanner, h('span', {}, error.message), again)
       if (isUnavailable(error)) await this.showCopy()
       if (this.known.size === 0) fill(this.note)
       if (error.status === 0) void reachable().then(this.read)
       return
     }
     this.isRefused = true
-    this.trouble.hidden = true
+    this.errorBanner.hidden = true
     await deleteCopy(LIST)
     void deleteInaccessible()
     this.rows.hidden = this.views.hidden = this.folderActions.hidden = this.making.hidden = this.older.hidden = true

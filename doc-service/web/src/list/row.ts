@@ -8,7 +8,7 @@ import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { normalizeFolder, readFolders, sharedFolderAt } from '../share/folders'
 import { openDialog, promptText } from '../ui/dialog'
-import { h, notify, setAttribute } from '../ui/dom'
+import { h, setAttribute, setText } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
 import { formatTimestamp, timeAgo } from '../ui/time'
@@ -54,9 +54,9 @@ export class Row {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info
-    notify(this.title, info.title)
+    setText(this.title, info.title)
     const by = info.changed_by && messages.finding.changedBy(info.changed_by)
-    notify(
+    setText(
       this.facts,
       info.damaged
         ? messages.finding.damaged
@@ -67,7 +67,7 @@ export class Row {
     )
     setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
     setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
-    notify(this.time, timeAgo(info.modified, now))
+    setText(this.time, timeAgo(info.modified, now))
     if (this.time.dateTime === '' || Date.parse(this.time.dateTime) !== info.modified) {
       this.time.dateTime = new Date(info.modified).toISOString()
     }

@@ -8,7 +8,7 @@ import { h } from '../ui/dom'
 import { RequestRunner } from '../ui/panel'
 import { userList } from './members'
 
-const words = messages.finding
+const labels = messages.finding
 
 const folderPath = (path: string): string => `/folders/${encodeURIComponent(path)}`
 
@@ -22,7 +22,7 @@ export const sharedFolderAt = (folders: SharedFolder[], path: string): SharedFol
 /** Opens a folder's share dialog. `self` is the current member. */
 export function shareFolder(path: string, self: string | undefined, onClose: () => void): void {
   const attempts = new RequestRunner()
-  const stop = attempts.button(words.stopSharing, async () => {
+  const stop = attempts.button(labels.stopSharing, async () => {
     await request('DELETE', folderPath(path))
     dialog.close()
   })
@@ -33,7 +33,7 @@ export function shareFolder(path: string, self: string | undefined, onClose: () 
     return folder?.sharing ?? { owner: '' }
   }
   const people = userList({ read, path: folderPath(path) }, self, attempts)
-  const hint = h('p', { class: 'hint' }, words.inheritHint)
+  const hint = h('p', { class: 'hint' }, labels.inheritHint)
   const dialog = openDialog(messages.shareTitle(path), [people, attempts.error, hint, h('div', { class: 'choices' }, stop)])
   dialog.addEventListener('close', onClose)
 }
@@ -45,8 +45,8 @@ export function renameFolder(path: string, done: (path: string) => void): void {
     await request('PATCH', folderPath(path), { body: { path: name.value }, wait: WAIT_MS.work })
     done(normalizeFolder(name.value))
   }
-  const content = [h('label', { class: 'field' }, words.folder, name), h('p', { class: 'hint' }, words.renameFolderHint)]
-  openDialog(words.renameFolder, content, { label: words.renameFolder, run })
+  const content = [h('label', { class: 'field' }, labels.folder, name), h('p', { class: 'hint' }, labels.renameFolderHint)]
+  openDialog(labels.renameFolder, content, { label: labels.renameFolder, run })
 }
 
 /** Returns a path as the service stores it. */

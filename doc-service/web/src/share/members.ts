@@ -7,14 +7,14 @@ import { readMembers } from '../team/members'
 import { fill, h } from '../ui/dom'
 import { entry, type RequestRunner } from '../ui/panel'
 
-const words = messages.team
+const labels = messages.team
 
 type Permission = AccessRole | 'none' | 'owner'
 
 const RIGHTS: [Permission, string][] = [
-  ['none', words.noAccess],
+  ['none', labels.noAccess],
   ...(Object.entries(messages.roles) as [AccessRole, string][]),
-  ['owner', words.owns],
+  ['owner', labels.owns],
 ]
 
 /** A document or a folder. */
@@ -32,7 +32,7 @@ export function userList(
   self: string | undefined,
   attempts: RequestRunner,
 ): HTMLElement {
-  const list = h('ul', { class: 'entries permissions', 'aria-label': words.members })
+  const list = h('ul', { class: 'entries permissions', 'aria-label': labels.members })
   // Another user may have changed the sharing settings while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
     const sharing = await subject.read()
@@ -59,7 +59,7 @@ export function userList(
     if (sharing === undefined) return
     const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
     const [named, rest] = [others.filter(({ id }) => id in sharing.people), others.filter(({ id }) => !(id in sharing.people))]
-    const choices: [string, string][] = [['', words.addPerson], ...rest.map(({ id, name }): [string, string] => [id, name])]
+    const choices: [string, string][] = [['', labels.addPerson], ...rest.map(({ id, name }): [string, string] => [id, name])]
     const row = (name: string, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
       entry(name, null, attempts.choice(name, rights, right, grant(id)))
     fill(
@@ -67,15 +67,15 @@ export function userList(
       entry(
         members.find(({ id }) => id === sharing.owner)?.name ?? messages.someone,
         null,
-        h('span', { class: 'quiet' }, words.owns),
+        h('span', { class: 'quiet' }, labels.owns),
       ),
       ...named.map(({ id, name }) => row(name, RIGHTS, sharing.people[id]!, id)),
-      row(words.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
+      row(labels.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
       rest.length > 0 &&
         h(
           'li',
           {},
-          attempts.choice(words.addPerson, choices, '', id => grant(id)('write')),
+          attempts.choice(labels.addPerson, choices, '', id => grant(id)('write')),
         ),
     )
   }

@@ -16,7 +16,7 @@ import { entry, RequestRunner } from '../ui/panel'
 import { formatDay } from '../ui/time'
 import { renameMember } from './name'
 
-const words = messages.team
+const labels = messages.team
 
 /** Extracts and removes an invitation from the page URL. */
 export function acceptInvitation(): string | null {
@@ -31,18 +31,18 @@ export async function showInvitation(invitation: string): Promise<void> {
   const current = hasSession() ? await currentMember() : null
   const isSwitch = current !== null && current.member !== sub
   const attempts = new RequestRunner()
-  const join = attempts.button(isSwitch ? words.switchAccount : words.signIn, async () => {
+  const join = attempts.button(isSwitch ? labels.switchAccount : labels.signIn, async () => {
     await request('POST', '/session', { body: { invitation }, token: null }).catch((error: RequestError) => {
-      throw error.status === 401 ? new Error(words.usedInvitation) : error
+      throw error.status === 401 ? new Error(labels.usedInvitation) : error
     })
     // The offline copies may belong to another member.
     await (isSwitch ? clearLocalData() : deleteCopies())
     location.assign(LIST_PATH)
   })
-  const stay = isSwitch && h('button', { type: 'button', onclick: () => location.assign(LIST_PATH) }, words.staySignedIn)
+  const stay = isSwitch && h('button', { type: 'button', onclick: () => location.assign(LIST_PATH) }, labels.staySignedIn)
   const [title, hint] = isSwitch
-    ? [words.switchQuestion(name), words.switchHint(current.name ?? messages.someone, name)]
-    : [words.welcome, words.welcomeHint]
+    ? [labels.switchQuestion(name), labels.switchHint(current.name ?? messages.someone, name)]
+    : [labels.welcome, labels.welcomeHint]
   const warning = isSwitch && (await unsavedWarning())
   const preferred = stay || join
   preferred.className = 'primary'
@@ -71,16 +71,16 @@ export function signInPrompt(): HTMLElement {
   const place = h('div', { class: 'choices' })
   const sendLink = async (email: string): Promise<void> => {
     await request('POST', '/session/link', { body: { email }, token: null })
-    fill(place, h('p', { role: 'status' }, words.mailLinkSent))
+    fill(place, h('p', { role: 'status' }, labels.mailLinkSent))
   }
-  const askForEmail = (): void => promptText(words.signIn, words.email, '', words.mailLink, sendLink)
+  const askForEmail = (): void => promptText(labels.signIn, labels.email, '', labels.mailLink, sendLink)
   const onclick = (): void => location.assign(`${ROOT}/oidc?next=${encodeURIComponent(location.pathname.slice(ROOT.length))}`)
   void request<SignInMethods>('GET', '/session', { token: null }).then(
     ({ oidc, mail }) =>
       fill(
         place,
-        oidc && h('button', { type: 'button', class: 'primary', onclick }, words.signIn),
-        mail && h('button', { type: 'button', class: oidc ? '' : 'primary', onclick: askForEmail }, words.mailLink),
+        oidc && h('button', { type: 'button', class: 'primary', onclick }, labels.signIn),
+        mail && h('button', { type: 'button', class: oidc ? '' : 'primary', onclick: askForEmail }, labels.mailLink),
       ),
     // The page already reports the outage.
     () => {},
@@ -96,24 +96,24 @@ export async function invitationFor(member: string): Promise<HTMLElement[]> {
 /** Renders a new invitation or API token. */
 export const showCredential = ({ address, token }: IssuedCredential): HTMLElement[] =>
   address == null
-    ? [copyField(words.token, token ?? ''), h('p', { class: 'hint' }, words.tokenHint)]
-    : [copyField(words.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, words.invitationHint)]
+    ? [copyField(labels.token, token ?? ''), h('p', { class: 'hint' }, labels.tokenHint)]
+    : [copyField(labels.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, labels.invitationHint)]
 
 /** Opens the list of a member's sessions. */
 export function openSessions(member: string, name: string): void {
   const [attempts, path] = [new RequestRunner(), `/members/${member}/sessions`]
-  const list = h('ul', { class: 'entries', 'aria-label': words.sessions })
+  const list = h('ul', { class: 'entries', 'aria-label': labels.sessions })
   const row = ({ id, from, expires, current }: MemberSession): HTMLElement => {
     const end = (): Promise<void> => request('DELETE', `${path}/${id}`).then(read)
     const facts = [from, messages.until(formatDay(expires * 1_000))].filter(Boolean).join(' · ')
-    if (current) return entry(words.thisDevice, facts)
-    return entry(words.otherDevice, facts, attempts.button(words.signOut, end, `${words.signOut}: ${from}`))
+    if (current) return entry(labels.thisDevice, facts)
+    return entry(labels.otherDevice, facts, attempts.button(labels.signOut, end, `${labels.signOut}: ${from}`))
   }
   const read = async (): Promise<void> => {
     const { sessions } = await request<SessionList>('GET', path)
-    fill(list, ...sessions.map(row), sessions.length === 0 && entry(words.noSessions, ''))
+    fill(list, ...sessions.map(row), sessions.length === 0 && entry(labels.noSessions, ''))
   }
-  openDialog(words.sessionsOf(name), [list, attempts.error])
+  openDialog(labels.sessionsOf(name), [list, attempts.error])
   void attempts.run(read)
 }
 
@@ -123,15 +123,15 @@ export function accountItems({ member, name }: Access): MenuItem[] {
   const rename = (name: string): Promise<void> => renameMember(member, name)
   const addDevice = (): void => {
     const [attempts, place] = [new RequestRunner(), h('div')]
-    openDialog(words.anotherDevice, [h('p', {}, words.anotherDeviceHint), place, attempts.error])
+    openDialog(labels.anotherDevice, [h('p', {}, labels.anotherDeviceHint), place, attempts.error])
     void attempts.run(async () => fill(place, ...(await invitationFor(member))))
   }
   const changeEmail = async (): Promise<void> => {
     const list = await request<MemberList>('GET', '/members').catch(() => undefined)
     const save = (email: string): Promise<void> => request('PATCH', `/members/${member}`, { body: { email } })
     promptText(
-      words.yourEmail,
-      words.email,
+      labels.yourEmail,
+      labels.email,
       list?.members.find(({ id }) => id === member)?.email ?? '',
       messages.history.save,
       save,
@@ -139,7 +139,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
   }
   const lockoutWarning = async (): Promise<HTMLElement | false> => {
     const list = await request<SessionList>('GET', `/members/${member}/sessions`).catch(() => undefined)
-    return list?.can_sign_in === false && list.sessions.length === 1 && h('p', { class: 'error' }, words.lastSession)
+    return list?.can_sign_in === false && list.sessions.length === 1 && h('p', { class: 'error' }, labels.lastSession)
   }
   const run = async (): Promise<void> => {
     await request('DELETE', '/session').catch((error: RequestError) => {
@@ -149,15 +149,15 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     location.reload()
   }
   return [
-    { label: messages.yourName, run: () => promptText(messages.yourName, words.name, name ?? '', messages.useName, rename) },
-    { label: words.yourEmail, run: changeEmail },
-    { label: words.anotherDevice, run: addDevice },
-    { label: words.sessions, run: () => openSessions(member, name ?? '') },
+    { label: messages.yourName, run: () => promptText(messages.yourName, labels.name, name ?? '', messages.useName, rename) },
+    { label: labels.yourEmail, run: changeEmail },
+    { label: labels.anotherDevice, run: addDevice },
+    { label: labels.sessions, run: () => openSessions(member, name ?? '') },
     {
-      label: words.signOut,
+      label: labels.signOut,
       run: async () => {
         const warnings = await Promise.all([lockoutWarning(), unsavedWarning()])
-        openDialog(words.signOut, [h('p', {}, words.signOutHint), ...warnings], { label: words.signOut, run })
+        openDialog(labels.signOut, [h('p', {}, labels.signOutHint), ...warnings], { label: labels.signOut, run })
       },
     },
   ]

@@ -8,11 +8,11 @@ import { fill, h } from '../ui/dom'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 
-const words = messages.team.cluster
+const labels = messages.team.cluster
 
 function row({ name, is_up, slots, replicas }: MachineReport): HTMLElement {
-  const copies = replicas.map(({ of, lag_bytes }) => words.copy(of, lag_bytes ?? null))
-  return entry(name, [words.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? words.up : words.down))
+  const copies = replicas.map(({ of, lag_bytes }) => labels.copy(of, lag_bytes ?? null))
+  return entry(name, [labels.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? labels.up : labels.down))
 }
 
 function problemRow({ message, advice }: Problem): HTMLElement {
@@ -22,13 +22,13 @@ function problemRow({ message, advice }: Problem): HTMLElement {
 /** Opens the server list. */
 export function openCluster(): void {
   const attempts = new RequestRunner()
-  const [state, list] = [h('div', { role: 'status' }), h('ul', { class: 'entries', 'aria-label': words.machines })]
+  const [state, list] = [h('div', { role: 'status' }), h('ul', { class: 'entries', 'aria-label': labels.machines })]
   const read = async (): Promise<void> => {
     const { machines, risk, last_backup, problems = [] } = await request<ClusterReport>('GET', '/cluster')
-    const backup = last_backup == null ? words.noBackup : words.backup(formatMinute(last_backup))
-    fill(state, h('p', {}, `${risk ?? words.safe} ${backup}`), ...problems.map(problemRow))
+    const backup = last_backup == null ? labels.noBackup : labels.backup(formatMinute(last_backup))
+    fill(state, h('p', {}, `${risk ?? labels.safe} ${backup}`), ...problems.map(problemRow))
     fill(list, ...machines.map(row))
   }
-  openDialog(words.title, [state, list, attempts.error, attempts.button(words.refresh, read)]).className = 'medium'
+  openDialog(labels.title, [state, list, attempts.error, attempts.button(labels.refresh, read)]).className = 'medium'
   void attempts.run(read)
 }

@@ -10,16 +10,16 @@ import { fill, h } from '../ui/dom'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 
-const words = messages.team.inbox
+const labels = messages.team.inbox
 
 /** Fetches the member's notifications. */
 export const readInbox = async (): Promise<InboxItem[]> => (await request<InboxList>('GET', '/inbox')).items
 
 /** Opens the inbox. `onChange` is called after an item has been removed. */
 export function openInbox(openFolder: (path: string) => void, onChange: () => void): void {
-  const [attempts, list] = [new RequestRunner(), h('ul', { class: 'entries', 'aria-label': words.title })]
+  const [attempts, list] = [new RequestRunner(), h('ul', { class: 'entries', 'aria-label': labels.title })]
   const row = ({ id, time, kind, by, title, document, role }: InboxItem): HTMLElement => {
-    const summary = words.kinds[kind](by.link != null && by.name != null ? words.guest(by.name) : nameOf(by), title)
+    const summary = labels.kinds[kind](by.link != null && by.name != null ? labels.guest(by.name) : nameOf(by), title)
     const finish = async (method: string, path = ''): Promise<void> => {
       await request(method, `/inbox/${id}${path}`)
       onChange()
@@ -37,15 +37,15 @@ export function openInbox(openFolder: (path: string) => void, onChange: () => vo
     return entry(
       summary,
       facts,
-      kind === 'access_request' ? button(words.grant, () => finish('POST', '/grant')) : button(words.open, open),
-      button(words.dismiss, () => finish('DELETE')),
+      kind === 'access_request' ? button(labels.grant, () => finish('POST', '/grant')) : button(labels.open, open),
+      button(labels.dismiss, () => finish('DELETE')),
     )
   }
   const read = async (): Promise<void> => {
     const items = await readInbox()
-    fill(list, ...items.map(row), items.length === 0 && entry(words.empty, ''))
+    fill(list, ...items.map(row), items.length === 0 && entry(labels.empty, ''))
   }
-  const dialog = openDialog(words.title, [list, attempts.error])
+  const dialog = openDialog(labels.title, [list, attempts.error])
   dialog.className = 'medium'
   void attempts.run(read)
 }

@@ -11,9 +11,9 @@ import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 import { invitationFor, openSessions, showCredential } from './account'
 
-const words = messages.team
+const labels = messages.team
 
-const ROLES = Object.entries(words.roles) as [AccessRole, string][]
+const ROLES = Object.entries(labels.roles) as [AccessRole, string][]
 
 /** Fetches all members, including removed ones. */
 export const readMembers = async (): Promise<TeamMember[]> => (await request<MemberList>('GET', '/members')).members
@@ -21,36 +21,36 @@ export const readMembers = async (): Promise<TeamMember[]> => (await request<Mem
 /** Opens the member list. `self` is the current user's id. */
 export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
-  const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
+  const [list, made] = [h('ul', { class: 'entries', 'aria-label': labels.members }), h('div', { role: 'status' })]
   const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
   const row = ({ id, name, email, role, state, suspended, budget }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
-    const facts = [email, suspended ? words.suspended : words.states[state]].filter(Boolean).join(' · ')
-    const limits = attempts.button(words.budget.title, () => openBudget(path, name, budget, read), words.budget.titleOf(name))
-    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]), limits)
+    const facts = [email, suspended ? labels.suspended : labels.states[state]].filter(Boolean).join(' · ')
+    const limits = attempts.button(labels.budget.title, () => openBudget(path, name, budget, read), labels.budget.titleOf(name))
+    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, labels.roles[role]), limits)
     const run = async (): Promise<void> => {
       await request('DELETE', path)
       await attempts.run(read)
     }
     const confirmAction = (): void => {
-      const hints = [words.removeHint, self !== undefined && words.newOwnerHint].map(hint => hint && h('p', {}, hint))
-      openDialog(words.removeQuestion(name), hints, { label: words.remove, isDangerous: true, run })
+      const hints = [labels.removeHint, self !== undefined && labels.newOwnerHint].map(hint => hint && h('p', {}, hint))
+      openDialog(labels.removeQuestion(name), hints, { label: labels.remove, isDangerous: true, run })
     }
     const invite = async (): Promise<void> => {
       fill(made, h('b', {}, name), ...(await invitationFor(id)))
       made.scrollIntoView({ block: 'nearest' })
     }
-    const toggle = suspended ? words.reinstate : words.suspend
+    const toggle = suspended ? labels.reinstate : labels.suspend
     const suspend = (): Promise<void> => request('PATCH', path, { body: { suspended: !suspended } }).then(read)
     return entry(
       name,
       facts,
-      state !== 'program' && attempts.button(words.inviteAgain, invite, `${words.inviteAgain}: ${name}`),
-      state === 'active' && attempts.button(words.sessions, () => openSessions(id, name), words.sessionsOf(name)),
-      attempts.choice(`${words.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
+      state !== 'program' && attempts.button(labels.inviteAgain, invite, `${labels.inviteAgain}: ${name}`),
+      state === 'active' && attempts.button(labels.sessions, () => openSessions(id, name), labels.sessionsOf(name)),
+      attempts.choice(`${labels.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
       limits,
       attempts.button(toggle, suspend, `${toggle}: ${name}`),
-      attempts.button(words.remove, confirmAction, `${words.remove}: ${name}`),
+      attempts.button(labels.remove, confirmAction, `${labels.remove}: ${name}`),
     )
   }
   const field = (): HTMLInputElement => h('input', { type: 'text', maxlength: 64, autocomplete: 'off' })
@@ -62,11 +62,11 @@ export function openMembers(self?: string): void {
     name.value = email.value = ''
     await read()
   }
-  const invite = attempts.button(words.invite, add(false))
+  const invite = attempts.button(labels.invite, add(false))
   invite.className = 'primary'
-  openDialog(words.members, [
-    h('div', { class: 'inviting' }, withLabel(words.name, name), withLabel(words.email, email), withLabel(words.role, role)),
-    h('div', { class: 'choices' }, invite, attempts.button(words.addProgram, add(true))),
+  openDialog(labels.members, [
+    h('div', { class: 'inviting' }, withLabel(labels.name, name), withLabel(labels.email, email), withLabel(labels.role, role)),
+    h('div', { class: 'choices' }, invite, attempts.button(labels.addProgram, add(true))),
     made,
     attempts.error,
     list,
@@ -81,25 +81,25 @@ const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label
 async function openBudget(path: string, name: string, budget: Budget, done: () => Promise<void>): Promise<void> {
   const usage = await request<BudgetUsage>('GET', `${path}/usage`, { wait: WAIT_MS.work })
   const mib = (bytes: number): number => Math.ceil(bytes / 2 ** 20)
-  const parts = Object.keys(words.budget.fields) as (keyof Budget)[]
+  const parts = Object.keys(labels.budget.fields) as (keyof Budget)[]
   const inputs = parts.map(part => [part, h('input', { type: 'number', min: 1, required: true, value: budget[part] })] as const)
   const run = async (): Promise<void> => {
     const budget = Object.fromEntries(inputs.map(([part, input]) => [part, input.valueAsNumber]))
     await request('PATCH', path, { body: { budget } })
     await done()
   }
-  const fields = h('div', { class: 'inviting' }, ...inputs.map(([part, input]) => withLabel(words.budget.fields[part], input)))
-  const hint = h('p', { class: 'hint' }, words.budget.hint(mib(usage.memory_bytes), mib(usage.storage_bytes)))
-  openDialog(words.budget.titleOf(name), [fields, hint], { label: messages.history.save, run })
+  const fields = h('div', { class: 'inviting' }, ...inputs.map(([part, input]) => withLabel(labels.budget.fields[part], input)))
+  const hint = h('p', { class: 'hint' }, labels.budget.hint(mib(usage.memory_bytes), mib(usage.storage_bytes)))
+  openDialog(labels.budget.titleOf(name), [fields, hint], { label: messages.history.save, run })
 }
 
 /** Opens the audit log. */
 export function openAudit(): void {
   const attempts = new RequestRunner()
-  const list = h('ul', { class: 'entries', 'aria-label': words.audit })
+  const list = h('ul', { class: 'entries', 'aria-label': labels.audit })
   const filter = (all: string): HTMLSelectElement =>
     h('select', { onchange: () => void attempts.run(() => read(null)) }, h('option', { value: '' }, all))
-  const [user, document] = [filter(words.allUsers), filter(words.allDocuments)]
+  const [user, document] = [filter(labels.allUsers), filter(labels.allDocuments)]
   const query = (before: string | null): string => {
     const parts = Object.entries({ user: user.value, document: document.value, before: before ?? '' })
     return new URLSearchParams(parts.filter(([, value]) => value !== '')).toString()
@@ -112,10 +112,10 @@ export function openAudit(): void {
     const asked = query(before)
     const page = await request<AuditList>('GET', `/audit?${asked}`, { wait: WAIT_MS.work })
     if (asked !== query(before)) return
-    if (before === null) fill(list, page.entries.length === 0 && !page.more && entry(words.noActivity, ''))
+    if (before === null) fill(list, page.entries.length === 0 && !page.more && entry(labels.noActivity, ''))
     for (const { time, action, by, from, document: id, detail, repeats } of page.entries) {
-      const facts = [formatMinute(time), from, detail, id, repeats != null && words.repeats(repeats)]
-      list.append(entry(`${nameOf(by)} ${words.actions[action]}`, facts.filter(Boolean).join(' · ')))
+      const facts = [formatMinute(time), from, detail, id, repeats != null && labels.repeats(repeats)]
+      list.append(entry(`${nameOf(by)} ${labels.actions[action]}`, facts.filter(Boolean).join(' · ')))
       // Share links and deleted documents are only known from the log.
       offer(user, by.link ?? by.id, nameOf(by))
       offer(document, id, id ?? '')
@@ -125,17 +125,17 @@ export function openAudit(): void {
   }
   const older = attempts.button(messages.history.older, () => read(next))
   older.hidden = true
-  const download = attempts.button(words.exportAudit, async () =>
+  const download = attempts.button(labels.exportAudit, async () =>
     save((await requestFile(`/audit/export?${query(null)}`, '')).content, 'audit-log.csv'),
   )
   const filters = h(
     'div',
     { class: 'inviting' },
-    withLabel(words.auditUser, user),
-    withLabel(words.auditDocument, document),
+    withLabel(labels.auditUser, user),
+    withLabel(labels.auditDocument, document),
     download,
   )
-  openDialog(words.audit, [filters, list, attempts.error, older]).className = 'medium'
+  openDialog(labels.audit, [filters, list, attempts.error, older]).className = 'medium'
   void attempts.run(async () => {
     const [members, listed] = await Promise.allSettled([readMembers(), request<DocumentList>('GET', '/documents')])
     if (members.status === 'fulfilled') for (const { id, name } of members.value) offer(user, id, name)

@@ -248,8 +248,8 @@ export class Panes {
   /** Returns the outline's menu items. */
   private headings(): MenuItem[] {
     const { view } = this.editor
-    const items = outline(view.state).map(({ at, level, words }, index) => ({
-      label: '\u2003'.repeat(level - 1) + (words.length > HEADING_CHARS_MAX ? `${words.slice(0, HEADING_CHARS_MAX)}…` : words),
+    const items = outline(view.state).map(({ at, level, text }, index) => ({
+      label: '\u2003'.repeat(level - 1) + (text.length > HEADING_CHARS_MAX ? `${text.slice(0, HEADING_CHARS_MAX)}…` : text),
       run: () => {
         // Other users may have edited the document while the menu was open.
         const anchor = outline(view.state)[index]?.at ?? Math.min(at, view.state.doc.length)

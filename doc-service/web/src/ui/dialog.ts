@@ -1,7 +1,7 @@
 // Dialogs. The browser traps focus inside them, and Escape closes them.
 
 import { messages } from '../messages'
-import { type Child, fill, h, notify } from './dom'
+import { type Child, fill, h, setText } from './dom'
 import { icon } from './icons'
 
 /** The dialog's primary button. */
@@ -34,7 +34,7 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
       await action.run()
       close()
     } catch (failure) {
-      notify(error, (failure as Error).message)
+      setText(error, (failure as Error).message)
       error.hidden = false
       main.textContent = messages.tryAgain
     }
@@ -97,7 +97,7 @@ export function copyField(label: string, address: string, action = messages.copy
     // `navigator.clipboard` is unavailable over plain HTTP.
     if (!document.execCommand('copy')) return
     fill(button, icon('copy'), messages.copied)
-    notify(copied, messages.copied)
+    setText(copied, messages.copied)
   }
   const button = h('button', { type: 'button', onclick: copy }, icon('copy'), action)
   return h('div', { class: 'copy-field' }, input, button, copied)

@@ -38,8 +38,8 @@ export function fill(element: Element, ...children: Child[]): void {
 }
 
 /** Sets an element's text only if it changed, so that screen readers do not repeat it. */
-export function notify(element: Element, words: string): void {
-  if (element.textContent !== words) element.textContent = words
+export function setText(element: Element, text: string): void {
+  if (element.textContent !== text) element.textContent = text
 }
 
 /** Shortcuts use Ctrl, or Command on a Mac. */

@@ -1,6 +1,6 @@
 // Components for dialogs that stay open while sending requests.
 
-import { type Child, h, notify } from './dom'
+import { type Child, h, setText } from './dom'
 
 /** Runs a dialog's requests and shows any errors. */
 export class RequestRunner {
@@ -11,7 +11,7 @@ export class RequestRunner {
     try {
       await action()
     } catch (failure) {
-      notify(this.error, (failure as Error).message)
+      setText(this.error, (failure as Error).message)
       this.error.hidden = false
     }
   }
@@ -42,7 +42,7 @@ export class RequestRunner {
     const select = h(
       'select',
       { 'aria-label': name, onchange },
-      ...options.map(([option, words]) => h('option', { value: option, selected: option === value }, words)),
+      ...options.map(([option, label]) => h('option', { value: option, selected: option === value }, label)),
     )
     return select
   }

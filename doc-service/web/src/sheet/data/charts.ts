@@ -4,7 +4,7 @@
 import { CHART_PIXELS_MAX, CHART_PIXELS_MIN } from '../../generated/constants'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
-import { h, notify, setAttribute } from '../../ui/dom'
+import { h, setAttribute, setText } from '../../ui/dom'
 import { type MenuItem, menuButton, openMenu } from '../../ui/menu'
 import type { Axis } from '../grid/axis'
 import { type Grid, HEAD } from '../grid/grid'
@@ -47,7 +47,7 @@ export class Charts {
   readonly element = h('div', { class: 'grid-charts' })
   private readonly drawn = new Map<string, RenderedChart>()
   /** The charts as reported by the service. */
-  private told: ChartDescriptor[] = []
+  private reported: ChartDescriptor[] = []
   private canWrite = false
   /** True while waiting for a newly inserted chart. */
   private awaitsNew = false
@@ -69,7 +69,7 @@ export class Charts {
 
   /** Shows these charts. A chart that is sent without an image keeps its previous image. */
   applyUpdate(charts: ChartDescriptor[]): void {
-    this.told = charts
+    this.reported = charts
     const ids = new Set(charts.map(({ id }) => id))
     for (const [id, { element, picture }] of this.drawn) {
       if (ids.has(id)) continue
@@ -99,7 +99,7 @@ export class Charts {
   /** Reverts changes that the service rejected. */
   reset(): void {
     this.awaitsNew = false
-    this.applyUpdate(this.told)
+    this.applyUpdate(this.reported)
   }
 
   /** Positions the charts at their cells. They scroll with the sheet, under headers and frozen panes. */
@@ -198,7 +198,7 @@ export class Charts {
     setAttribute(element, 'aria-label', isBare(kind) ? `${name} ${caption}` : messages.chart.described(caption, name, series))
     if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
     const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
-    notify(problem, [chart.title, reason].filter(Boolean).join(': '))
+    setText(problem, [chart.title, reason].filter(Boolean).join(': '))
     problem.hidden = reason === ''
     picture.hidden = reason !== ''
     if (svg === undefined) return
@@ -337,9 +337,9 @@ export class Charts {
     const chart = this.drawn.get(id)?.chart
     if (chart === undefined || !this.canWrite) return
     if (isBare(chart.kind)) {
-      const words = h('textarea', { rows: 6, autofocus: true }, chart.title)
-      const run = async (): Promise<void> => this.change(id, { title: words.value })
-      openDialog(messages.chart.kinds[chart.kind], [h('label', { class: 'field' }, messages.chart.title, words)], {
+      const field = h('textarea', { rows: 6, autofocus: true }, chart.title)
+      const run = async (): Promise<void> => this.change(id, { title: field.value })
+      openDialog(messages.chart.kinds[chart.kind], [h('label', { class: 'field' }, messages.chart.title, field)], {
         label: messages.grid.apply,
         run,
       })

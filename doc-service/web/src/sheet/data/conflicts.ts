@@ -1,7 +1,7 @@
 // The bar below the grid that lists conflicts until a user resolves them.
 
 import { conflicts as messages } from '../../messages/conflicts'
-import { fill, h, notify } from '../../ui/dom'
+import { fill, h, setText } from '../../ui/dom'
 import { sheetPrefix } from '../names'
 import type { Conflict, ConflictSide, Conflicts } from '../protocol'
 
@@ -32,7 +32,7 @@ export class ConflictBar {
     this.canWrite = canWrite
     const ids = state.conflicts.map(({ id }) => id)
     this.element.hidden = state.total === 0
-    notify(this.title, messages.title(state.total))
+    setText(this.title, messages.title(state.total))
     fill(this.bulk, ids.length > 1 && this.buttons(ids, messages.restoreAll(ids.length), messages.keepAll(ids.length)))
     fill(this.list, ...state.conflicts.map(conflict => this.row(conflict)))
   }

@@ -62,8 +62,8 @@ export class Tables implements LineHandlers {
    * Resends the user's personal filters on a new connection. This must not block user input, because the
    * connection may fail again.
    */
-  restore(tell: Handlers['request']): void {
-    for (const filter of this.kept) if (filter.do === 'table') tell(filter)
+  restore(request: Handlers['request']): void {
+    for (const filter of this.kept) if (filter.do === 'table') request(filter)
   }
 
   /** Handles a key. Returns false if it is not a row or column shortcut. */

@@ -204,12 +204,12 @@ export class SheetConnection {
   }
 
   /** Claims the queued commands for this tab and sends them. The page stays offline until then. */
-  private async begin(socket: Socket, told: Promise<number>): Promise<void> {
+  private async begin(socket: Socket, firstLayout: Promise<number>): Promise<void> {
     await this.brought
     const isAlive = (): boolean => socket.readyState === WebSocket.OPEN
     const onWaiting = (): Entry[] => this.entries.filter(({ isSent }) => !isSent)
     // The first update confirms that the connection was accepted. The user may keep typing until then.
-    const layout = this.unsaved.length > 0 ? await told : undefined
+    const layout = this.unsaved.length > 0 ? await firstLayout : undefined
     for (let entries = onWaiting(); entries.length > 0 && isAlive(); entries = onWaiting()) {
       await this.journal.claim(entries)
       this.unsaved = this.unsaved.filter(({ entry }) => entry === undefined || entry.isSent || !entries.includes(entry))
@@ -261,13 +261,13 @@ export class SheetConnection {
    */
   private showRejected({ notes = [], done = 0 }: Update): void {
     if (notes.length === 0) return
-    const untoldBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
+    const unreportedBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
     const known = messages.grid.refusals as Record<string, string>
     for (const { n, entry } of this.unsaved) {
       if (entry === undefined || !this.journal.has(entry)) continue
       const note = notes.find(note => note.n === n && note.code !== 'unlisted')
       if (note !== undefined) this.journal.show(entry, known[note.code] ?? messages.refused(note.words))
-      else if (n > this.done && n < untoldBefore) this.journal.show(entry, messages.kept.maybeRefused)
+      else if (n > this.done && n < unreportedBefore) this.journal.show(entry, messages.kept.maybeRefused)
     }
   }
 }

@@ -17,7 +17,7 @@ export interface Entry {
   /** Document, time, tab and sequence number, so that entries are read in creation order. */
   key: [string, number, string, number]
   command: Command
-  /** The command as the user saw it, such as `Sheet1!B2: 5`. */
+  /** The command as the user saw it, such as `Sheet1!B2: 5`. The name is part of the stored format. */
   words: string
   title: string
   /** Distinguishes the document from a later one with the same id. */
@@ -57,9 +57,9 @@ export class Journal {
   }
 
   /** Creates an entry without writing it. */
-  entry(command: Command, words: string, layout?: number): Entry {
+  entry(command: Command, description: string, layout?: number): Entry {
     const { id, title, created } = this.document
-    return { key: [id, Date.now(), this.tab, ++this.made], command, words, title, created, layout, isSent: false }
+    return { key: [id, Date.now(), this.tab, ++this.made], command, words: description, title, created, layout, isSent: false }
   }
 
   /** Returns true if an entry was submitted to the database. */

@@ -5,7 +5,7 @@ import { dropHeld, heldText, hold } from '../../ui/type-ahead'
 import type { Command, SheetRequest, Update } from './requests'
 
 /** Delay before showing a waiting notice, in milliseconds. */
-const TELL_AFTER_MS = 1_000
+const NOTICE_DELAY_MS = 1_000
 
 /** Commands that affect keyboard navigation or the names available to formulas. */
 const MOVING = new Set<Command['do']>([
@@ -58,7 +58,7 @@ export class PendingRequests {
     if (!this.page.isOpen()) return false
     const mark = ++this.marks
     this.page.request({ do: 'sync', mark })
-    const timer = setTimeout(() => this.page.notify(messages.grid.waiting), TELL_AFTER_MS)
+    const timer = setTimeout(() => this.page.notify(messages.grid.waiting), NOTICE_DELAY_MS)
     const isAnswered = await new Promise<boolean>(resolve => this.waiting.push({ mark, resolve }))
     clearTimeout(timer)
     this.page.dismissNotice(messages.grid.waiting)

@@ -96,10 +96,10 @@ export class CellTools {
 
   /** Jumps to a range on any sheet, or names the selection. */
   goTo(name: string): void {
-    const { model, grid, canWrite, dispatch: act, find, notify: say } = this.page
+    const { model, grid, canWrite, dispatch: act, find, notify } = this.page
     grid.focus()
     if (!canWrite() || !isNewName(name, model.names)) return find(name)
-    if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(messages.grid.named(name))
+    if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) notify(messages.grid.named(name))
   }
 
   /** Handlers for the cell menu. */
@@ -135,8 +135,8 @@ export class CellTools {
   }
 
   private note(): void {
-    const { model, canWrite, dispatch: act, name, notify: say } = this.page
-    if (model.activeContent === undefined) return say(messages.grid.notOffline)
+    const { model, canWrite, dispatch: act, name, notify } = this.page
+    if (model.activeContent === undefined) return notify(messages.grid.notOffline)
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
     if (canWrite())
       this.notes.edit(name(), model.activeContent.note ?? '', text => {

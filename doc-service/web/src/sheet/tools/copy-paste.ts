@@ -2,7 +2,7 @@
 
 import { messages } from '../../messages'
 import { type Actions, shortcut } from '../../ui/controls'
-import { h, notify } from '../../ui/dom'
+import { h, setText } from '../../ui/dom'
 import { hold } from '../../ui/type-ahead'
 import { type Model, rectangle } from '../model'
 import type { ClipboardFormats, PasteMode } from '../protocol'
@@ -59,7 +59,7 @@ export class ClipboardController {
     const writeClipboard = async (): Promise<void> => {
       try {
         await writeFormats(forms)
-        notify(this.spoken, messages.grid.copied((bottom - top + 1) * (right - left + 1)))
+        setText(this.spoken, messages.grid.copied((bottom - top + 1) * (right - left + 1)))
       } catch {
         // If the service rejected the request, the error has already been shown.
         if (this.answer !== undefined) this.page.notify(messages.grid.notCopied)

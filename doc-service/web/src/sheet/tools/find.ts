@@ -1,7 +1,7 @@
 // Find and replace. Cells are matched by their displayed text.
 
 import { messages } from '../../messages'
-import { h, notify } from '../../ui/dom'
+import { h, setText } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import type { Query } from '../sync/requests'
 
@@ -93,12 +93,12 @@ export class FindBar {
   show([number, count, hidden]: [number, number, number]): void {
     if (this.replacedAll) return
     const found = count === 0 ? messages.grid.notFound : messages.grid.found(number, count)
-    notify(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
+    setText(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
   }
 
   /** Shows how many cells have changed. */
   showReplaced([cells, hidden]: [number, number]): void {
-    if (this.replacedAll) notify(this.result, withHidden(messages.grid.replaced(cells), hidden))
+    if (this.replacedAll) setText(this.result, withHidden(messages.grid.replaced(cells), hidden))
   }
 
   private field(label: string, onInput: () => void, onEnter: (event: KeyboardEvent) => void): HTMLInputElement {

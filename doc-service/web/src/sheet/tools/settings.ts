@@ -10,7 +10,7 @@ const USUAL_PAGE: PageSetup = { landscape: false, paper: 0, fit: null, scale: nu
 
 /** Menu items for the active sheet, plus one per hidden sheet. */
 export function settingsOf(model: Model, dispatch: (command: Command) => void): MenuItem[] {
-  const words = messages.formatting
+  const labels = messages.formatting
   const { hides_grid = false, page = USUAL_PAGE } = model.properties ?? {}
   const iterates = model.tabs.some(({ properties }) => properties?.iterates === true)
   const entry = (label: string, change: SheetChange, sheet = model.view.sheet): MenuItem => ({
@@ -19,15 +19,15 @@ export function settingsOf(model: Model, dispatch: (command: Command) => void): 
   })
   const hidden = model.tabs.filter(({ properties }) => properties?.hidden === true)
   return [
-    entry(hides_grid ? words.showGrid : words.hideGrid, { hides_grid: !hides_grid }),
-    entry(words.tabColor, { tab_color: model.cell(...model.selection.active)?.fill ?? null }),
-    entry(page.landscape ? words.portrait : words.landscape, { page: { ...page, landscape: !page.landscape } }),
-    entry(page.fit === null ? words.onePageWide : words.fullSize, {
+    entry(hides_grid ? labels.showGrid : labels.hideGrid, { hides_grid: !hides_grid }),
+    entry(labels.tabColor, { tab_color: model.cell(...model.selection.active)?.fill ?? null }),
+    entry(page.landscape ? labels.portrait : labels.landscape, { page: { ...page, landscape: !page.landscape } }),
+    entry(page.fit === null ? labels.onePageWide : labels.fullSize, {
       page: { ...page, fit: page.fit === null ? [1, 0] : null, scale: null },
     }),
-    entry(iterates ? words.stopIterating : words.iterate, { iterates: !iterates }),
-    entry(words.hideSheet, { hidden: true }),
-    ...hidden.map(({ id, name }) => entry(words.showSheet(name), { hidden: false }, id)),
+    entry(iterates ? labels.stopIterating : labels.iterate, { iterates: !iterates }),
+    entry(labels.hideSheet, { hidden: true }),
+    ...hidden.map(({ id, name }) => entry(labels.showSheet(name), { hidden: false }, id)),
   ]
 }
 

@@ -48,14 +48,14 @@ export const heading: Command = view => {
 /** Turns the selection into a link and selects the URL placeholder. */
 export const link: Command = view => {
   const { from, to } = view.state.selection.main
-  const words = view.state.sliceDoc(from, to)
-  const start = from + words.length + 3
+  const selected = view.state.sliceDoc(from, to)
+  const start = from + selected.length + 3
   view.dispatch({
     changes: [
       { from, insert: '[' },
       { from: to, insert: '](https://)' },
     ],
-    selection: words === '' ? { anchor: from + 1 } : { anchor: start, head: start + 'https://'.length },
+    selection: selected === '' ? { anchor: from + 1 } : { anchor: start, head: start + 'https://'.length },
     userEvent: 'input',
     scrollIntoView: true,
   })

@@ -37,9 +37,9 @@ export function cellsOf(row: string): Part[] {
 /** Returns a cell's trimmed range. For an empty cell, this is the position after the first space. */
 export function contentOf(row: string, [from, to]: Part): Part {
   const cell = row.slice(from, to)
-  const words = cell.replace(/^ +| +$/g, '')
-  const start = from + (words === '' ? Math.min(cell.length, 1) : cell.indexOf(words))
-  return [start, start + words.length]
+  const content = cell.replace(/^ +| +$/g, '')
+  const start = from + (content === '' ? Math.min(cell.length, 1) : cell.indexOf(content))
+  return [start, start + content.length]
 }
 
 export const isRow = (line: string): boolean => /^ *\|/.test(line)

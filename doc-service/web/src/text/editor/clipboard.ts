@@ -28,7 +28,7 @@ export interface ClipboardHost {
   isMarkdown: () => boolean
   endUndoStep: () => void
   /** Shows a notice to the user. */
-  notify: (words: string) => void
+  notify: (message: string) => void
 }
 
 /** Returns the extension for one editor. */

@@ -44,9 +44,9 @@ export function embedOf(address: string, text = ''): Embed | null {
   }
 }
 
-/** Returns the Markdown that embeds a URL. `words` is the alt text. An attachment becomes a link. */
-export const markdownOf = (address: string, words: string): string =>
-  `${embedOf(address) === null ? '' : '!'}[${words.replace(/[[\]\\`<$\n\r]/g, ' ').trim()}](${address})`
+/** Returns the Markdown that embeds a URL. An attachment becomes a link. */
+export const markdownOf = (address: string, alt: string): string =>
+  `${embedOf(address) === null ? '' : '!'}[${alt.replace(/[[\]\\`<$\n\r]/g, ' ').trim()}](${address})`
 
 /** Inserts a paragraph below the line at a position. A caret at that position moves past it. */
 export function insertBlock({ doc, selection }: EditorState, at: number, block: string): TransactionSpec {

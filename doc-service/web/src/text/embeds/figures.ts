@@ -21,7 +21,7 @@ const LOADING_MAX = 3
 const KEPT_MAX = 100
 
 /** A figure's content: an image URL, cells, or an error message. */
-type Content = { picture: string } | { cells: Excerpt } | { words: string }
+type Content = { picture: string } | { cells: Excerpt } | { message: string }
 
 interface CacheEntry {
   embed: Embed
@@ -61,8 +61,8 @@ export class Figures {
   ) {}
 
   /** Creates an element that shows an embed for as long as it is in the DOM. */
-  element(embed: Embed, words: string): HTMLElement {
-    const content = { words: messages.figures.loading }
+  element(embed: Embed, alt: string): HTMLElement {
+    const content = { message: messages.figures.loading }
     const known = this.known.get(embed.path) ?? {
       embed,
       content,
@@ -77,8 +77,8 @@ export class Figures {
     // The figure was not refreshed while it was far outside the viewport.
     known.isStale ||= known.answer !== '' && !known.isCurrent && known.due < performance.now() - RETRY_MS
     const element = h('span', { class: `figure is-${embed.kind}` })
-    known.elements.set(element, words)
-    this.draw(known, element, words)
+    known.elements.set(element, alt)
+    this.draw(known, element, alt)
     if (known.due === 0) setTimeout(() => this.loadDue())
     return element
   }
@@ -161,14 +161,14 @@ export class Figures {
     } catch (error) {
       known.isCurrent = false
       known.isStale = isUnavailable(error) && known.answer !== ''
-      if (!known.isStale) Object.assign(known, { answer: '', content: { words: reason(error, kind) } })
+      if (!known.isStale) Object.assign(known, { answer: '', content: { message: reason(error, kind) } })
       known.due =
         performance.now() +
         (isUnavailable(error) ? RECONNECT_MS : Math.min(RETRY_MS, TICK_MS + performance.now() - known.created))
     }
     this.loading--
     if (known.content !== before.content || known.isStale !== before.isStale) {
-      for (const [element, words] of known.elements) this.draw(known, element, words)
+      for (const [element, alt] of known.elements) this.draw(known, element, alt)
       if (known.content !== before.content) release(before.content)
       this.onChange()
     }
@@ -176,16 +176,16 @@ export class Figures {
   }
 
   private draw({ content, isStale }: CacheEntry, element: HTMLElement, alt: string): void {
-    const [words, width] = splitImageWidth(alt)
+    const [label, width] = splitImageWidth(alt)
     const { cut, stale } = messages.figures
     const facts = ['cells' in content && content.cells.range, 'cells' in content && content.cells.is_cut && cut, isStale && stale]
     const caption = facts.filter(Boolean).join(' · ')
     fill(
       element,
       'picture' in content &&
-        h('img', { src: content.picture, alt: words || messages.picture, width, draggable: 'false', onload: this.onChange }),
-      'cells' in content && table(content.cells, words),
-      'words' in content && h('span', { class: 'figure-words' }, content.words),
+        h('img', { src: content.picture, alt: label || messages.picture, width, draggable: 'false', onload: this.onChange }),
+      'cells' in content && table(content.cells, label),
+      'message' in content && h('span', { class: 'figure-message' }, content.message),
       caption !== '' && h('span', { class: 'figure-caption' }, caption),
     )
   }
@@ -212,9 +212,9 @@ function reason(error: unknown, kind: Embed['kind']): string {
   return status === 404 ? messages.figures.gone : (error as Error).message
 }
 
-function table({ rows }: Excerpt, words: string): HTMLElement {
+function table({ rows }: Excerpt, label: string): HTMLElement {
   const cells = rows.map(row =>
     h('tr', {}, ...row.map(({ text, align, bold }) => h('td', { class: `md-${align}` }, bold ? h('b', {}, text) : text))),
   )
-  return h('span', { class: 'figure-cells', tabindex: 0 }, h('table', { 'aria-label': words || null }, h('tbody', {}, ...cells)))
+  return h('span', { class: 'figure-cells', tabindex: 0 }, h('table', { 'aria-label': label || null }, h('tbody', {}, ...cells)))
 }

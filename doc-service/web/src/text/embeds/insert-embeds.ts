@@ -82,9 +82,9 @@ export const inserting: Extension = [
         const files = [...(clipboardData?.files ?? [])]
         // Spreadsheet apps also put an image of the copied cells on the clipboard, and file managers add the
         // file names as text.
-        const words = clipboardData?.getData('text/plain') ?? ''
-        const isFile = files.some(({ name }) => words.includes(name) || words.includes(encodeURI(name)))
-        if (files.length === 0 || view.state.readOnly || (words !== '' && !isFile)) return false
+        const text = clipboardData?.getData('text/plain') ?? ''
+        const isFile = files.some(({ name }) => text.includes(name) || text.includes(encodeURI(name)))
+        if (files.length === 0 || view.state.readOnly || (text !== '' && !isFile)) return false
         add(view, files, isFile)
         return true
       },

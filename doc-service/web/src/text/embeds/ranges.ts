@@ -4,7 +4,7 @@ import { type RequestError, request, WAIT_MS } from '../../api'
 import type { Charts, DocumentList, Excerpt } from '../../generated/http'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
-import { fill, h, notify } from '../../ui/dom'
+import { fill, h, setText } from '../../ui/dom'
 import { encode, markdownOf } from './embeds'
 
 /**
@@ -18,24 +18,24 @@ const read = <T>(document: string, part: string): Promise<T> =>
 
 /** Returns the Markdown for the user's choice, if any. */
 export function promptRange(): Promise<string> {
-  const words = messages.figures
-  const hint = h('p', { class: 'quiet', role: 'status' }, words.staysLive)
+  const labels = messages.figures
+  const hint = h('p', { class: 'quiet', role: 'status' }, labels.staysLive)
   const sheet = h('select', { required: true, onchange: () => void offer().catch(onError) })
   const part = h('select', { onchange: () => showCells() })
   const cells = h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false' })
-  const cellsField = h('label', { class: 'field' }, words.cells, cells)
+  const cellsField = h('label', { class: 'field' }, labels.cells, cells)
   // A share link for a single document does not grant permission to list documents.
-  const onError = (error: RequestError): void => notify(hint, [401, 403].includes(error.status) ? words.noSheet : error.message)
+  const onError = (error: RequestError): void => setText(hint, [401, 403].includes(error.status) ? labels.noSheet : error.message)
   const showCells = (): void => {
     cells.required = part.value === ''
     cellsField.hidden = !cells.required
   }
   const offer = async (): Promise<void> => {
     const id = sheet.value
-    fill(part, h('option', { value: '' }, words.cells))
+    fill(part, h('option', { value: '' }, labels.cells))
     cells.value = ''
     showCells()
-    if (id === '') return notify(hint, words.noSheet)
+    if (id === '') return setText(hint, labels.noSheet)
     const [{ charts }, { range }] = await Promise.all([read<Charts>(id, 'charts'), read<Excerpt>(id, `excerpts/${FIRST_CELL}`)])
     if (sheet.value !== id) return
     fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
@@ -44,21 +44,21 @@ export function promptRange(): Promise<string> {
   let block = ''
   const run = async (): Promise<void> => {
     // Omit the title, because the document's readers may not have access to the spreadsheet.
-    if (part.value !== '') block = markdownOf(part.value, words.chart)
+    if (part.value !== '') block = markdownOf(part.value, labels.chart)
     else {
       const range = encode(cells.value.trim())
       await read<Excerpt>(sheet.value, `excerpts/${range}`).catch(error => {
-        throw error.status === 404 ? new Error(words.noCells) : error
+        throw error.status === 404 ? new Error(labels.noCells) : error
       })
-      block = markdownOf(`/documents/${encode(sheet.value)}/values/${range}`, words.cells)
+      block = markdownOf(`/documents/${encode(sheet.value)}/values/${range}`, labels.cells)
     }
   }
   const fields = [
-    h('label', { class: 'field' }, words.sheet, sheet),
-    h('label', { class: 'field' }, words.show, part),
+    h('label', { class: 'field' }, labels.sheet, sheet),
+    h('label', { class: 'field' }, labels.show, part),
     cellsField,
   ]
-  const dialog = openDialog(words.insertFromSheet, [hint, ...fields], { label: words.insert, run })
+  const dialog = openDialog(labels.insertFromSheet, [hint, ...fields], { label: labels.insert, run })
   request<DocumentList>('GET', '/documents', { wait: WAIT_MS.work })
     .then(({ documents }) => {
       fill(

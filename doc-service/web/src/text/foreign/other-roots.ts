@@ -8,7 +8,7 @@ import type { OtherRoots } from '../../generated/http'
 import { messages } from '../../messages'
 import type { Session } from '../../session'
 import { openDialog } from '../../ui/dialog'
-import { h, notify } from '../../ui/dom'
+import { h, setText } from '../../ui/dom'
 
 /** Maximum number of root types listed in the banner. */
 const NAMES_MAX = 3
@@ -42,7 +42,7 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     if (list === null) return
     const names = list.roots.slice(0, NAMES_MAX).map(({ name }) => name)
     data = messages.otherRoots.data(names, list.count - names.length, size(list.bytes))
-    notify(text, messages.otherRoots.notice(data))
+    setText(text, messages.otherRoots.notice(data))
   }
   let known = 0
   let timer: ReturnType<typeof setTimeout> | undefined

@@ -76,7 +76,7 @@ export class Links {
     if (fragment === '') return
     const { state } = this.view
     const key = (text: string): string => text.toLowerCase().replace(/[^\p{L}\p{N}]/gu, '')
-    const find = (name = '', index = 0) => outline(state).filter(({ words }) => key(words) === key(name))[index]?.at
+    const find = (name = '', index = 0) => outline(state).filter(({ text }) => key(text) === key(name))[index]?.at
     const [, name, index] = /(.*)-(\d+)$/.exec(fragment) ?? []
     const anchor = fragment.startsWith('^')
       ? `${state.doc}\n`.indexOf(`${fragment}\n`)

@@ -29,13 +29,13 @@ export function toggleTask(view: EditorView, at: number): void {
 class TaskBox extends WidgetType {
   constructor(
     private readonly isDone: boolean,
-    private readonly words: string,
+    private readonly text: string,
   ) {
     super()
   }
 
   override eq(other: TaskBox): boolean {
-    return this.isDone === other.isDone && this.words === other.words
+    return this.isDone === other.isDone && this.text === other.text
   }
 
   toDOM(view: EditorView): HTMLElement {
@@ -43,7 +43,7 @@ class TaskBox extends WidgetType {
       type: 'checkbox',
       checked: this.isDone,
       tabindex: -1,
-      'aria-label': this.words,
+      'aria-label': this.text,
       // Leave the caret in place. The checkbox state comes from the text.
       onmousedown: event => event.preventDefault(),
       onclick: event => {

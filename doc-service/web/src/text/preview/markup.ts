@@ -115,9 +115,9 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
       case 'HeaderMark': {
         if (owner.name.startsWith('Setext')) return mark('blank', from, to, owner)
         const line = doc.lineAt(from)
-        const words = line.to - doc.sliceString(to, line.to).trimStart().length
-        const isEmpty = words === line.to || (node.nextSibling?.name === 'HeaderMark' && node.nextSibling.from === words)
-        if (from === owner.from) return mark('hidden', from, isEmpty ? from : words, line)
+        const textStart = line.to - doc.sliceString(to, line.to).trimStart().length
+        const isEmpty = textStart === line.to || (node.nextSibling?.name === 'HeaderMark' && node.nextSibling.from === textStart)
+        if (from === owner.from) return mark('hidden', from, isEmpty ? from : textStart, line)
         const end = line.from + doc.sliceString(line.from, from).trimEnd().length
         return end > owner.firstChild!.to ? mark('hidden', end, to, line) : undefined
       }

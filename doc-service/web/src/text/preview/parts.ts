@@ -34,18 +34,18 @@ export function diagramElement(source: string, onRender?: () => void): HTMLEleme
   const element = h('span', { class: 'figure diagram' }, h('code', {}, source))
   const drawn = import('./diagrams')
     .then(({ drawDiagram }) => drawDiagram(element, source))
-    .catch((error: Error) => element.append(h('span', { class: 'figure-words' }, error.message)))
+    .catch((error: Error) => element.append(h('span', { class: 'figure-message' }, error.message)))
     .finally(onRender)
   diagramsDrawn = diagramsDrawn.then(() => drawn)
   return element
 }
 
 /** Creates a table of contents. `go` receives the chosen heading's index. */
-export function contentsElement(headings: Pick<Heading, 'level' | 'words'>[], goTo: (index: number) => void): HTMLElement {
-  if (headings.length === 0) return h('span', { class: 'figure-words' }, messages.noHeadings)
+export function contentsElement(headings: Pick<Heading, 'level' | 'text'>[], goTo: (index: number) => void): HTMLElement {
+  if (headings.length === 0) return h('span', { class: 'figure-message' }, messages.noHeadings)
   const top = Math.min(...headings.map(({ level }) => level))
-  const entries = headings.map(({ level, words }, index) => {
-    const entry = h('button', { type: 'button', onmousedown: event => event.preventDefault(), onclick: () => goTo(index) }, words)
+  const entries = headings.map(({ level, text }, index) => {
+    const entry = h('button', { type: 'button', onmousedown: event => event.preventDefault(), onclick: () => goTo(index) }, text)
     entry.style.marginLeft = `${(level - top) * 20}px`
     return entry
   })

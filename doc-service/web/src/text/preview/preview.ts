@@ -132,7 +132,7 @@ export class Preview {
       shown.push(element)
     }
     const headings = shown.filter(block => /^H\d$/.test(block.tagName) && block.textContent?.trim())
-    const entries = headings.map(heading => ({ level: Number(heading.tagName[1]), words: wordsOf(heading).trim() }))
+    const entries = headings.map(heading => ({ level: Number(heading.tagName[1]), text: plainTextOf(heading).trim() }))
     for (const place of render.contents) place.append(contentsElement(entries, index => this.scrollTo(headings[index])))
     if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, messages.nothingToRead))
     if (shown.length !== this.element.children.length || shown.some((one, at) => this.element.children[at] !== one)) {
@@ -234,7 +234,7 @@ export class Preview {
   private headings(): Map<string, Element> {
     const found = new Map<string, Element>()
     for (const heading of this.element.querySelectorAll('h1, h2, h3, h4, h5, h6')) {
-      const name = nameOf(wordsOf(heading))
+      const name = nameOf(plainTextOf(heading))
       let free = name
       for (let count = 1; found.has(free); count++) free = `${name}-${count}`
       found.set(free, heading)
@@ -515,10 +515,10 @@ class Renderer {
 
   /** An external image is replaced with a link to it. */
   private image(node: SyntaxNode): HTMLElement {
-    const [address, words] = imageOf(node, (from, to) => this.source.slice(from, to))
+    const [address, alt] = imageOf(node, (from, to) => this.source.slice(from, to))
     const embed = embedOf(address, this.figures?.text)
-    if (embed !== null && this.figures !== undefined) return this.figures.element(embed, words)
-    const name = splitImageWidth(words)[0] || messages.picture
+    if (embed !== null && this.figures !== undefined) return this.figures.element(embed, alt)
+    const name = splitImageWidth(alt)[0] || messages.picture
     if (!LINKS.test(address)) return h('span', {}, name)
     return h('a', { href: hrefOf(address), class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
@@ -539,8 +539,8 @@ const noteLink = (label: string, here: string, there: string): HTMLElement =>
   h('sup', { 'data-note': `${here}:${label}` }, h('a', { href: `#${there}:${label}` }, label))
 
 /** Returns a node's text, with spaces for its line breaks. */
-const wordsOf = (node: Node): string =>
-  node.nodeName === 'BR' ? ' ' : (node.nodeValue ?? [...node.childNodes].map(wordsOf).join(''))
+const plainTextOf = (node: Node): string =>
+  node.nodeName === 'BR' ? ' ' : (node.nodeValue ?? [...node.childNodes].map(plainTextOf).join(''))
 
 /** Returns a heading's GitHub-style slug: `First steps!` becomes `first-steps`. */
 function nameOf(heading: string): string {

@@ -18,18 +18,18 @@ const CONTENTS_PARSE_MS = 20
 export class EmbedWidget extends WidgetType {
   constructor(
     private readonly address: string,
-    private readonly words: string,
+    private readonly text: string,
   ) {
     super()
   }
 
   override eq(other: EmbedWidget): boolean {
-    return this.address === other.address && this.words === other.words
+    return this.address === other.address && this.text === other.text
   }
 
   toDOM({ state }: EditorView): HTMLElement {
     const figures = state.facet(figuresOf)!
-    return figures.element(embedOf(this.address, figures.text)!, this.words)
+    return figures.element(embedOf(this.address, figures.text)!, this.text)
   }
 
   override ignoreEvent(event: Event): boolean {
@@ -112,7 +112,7 @@ export class ContentsWidget extends WidgetType {
     const draw = (): void => {
       const { state } = view
       const headings =
-        read === syntaxTree(state) ? null : outline(state, CONTENTS_PARSE_MS).map(({ level, words }) => ({ level, words }))
+        read === syntaxTree(state) ? null : outline(state, CONTENTS_PARSE_MS).map(({ level, text }) => ({ level, text }))
       read = syntaxTreeAvailable(state) && syntaxTree(state)
       if (headings !== null && JSON.stringify(headings) !== shown) {
         shown = JSON.stringify(headings)

@@ -14,7 +14,7 @@ const PARSE_MS = 1000
 export interface Heading {
   at: number
   level: number
-  words: string
+  text: string
 }
 
 /** Returns the document's non-empty headings, up to the limit. */
@@ -25,14 +25,14 @@ export function outline(state: EditorState, parseMs = PARSE_MS): Heading[] {
     enter: ({ name, from, to }) => {
       if (headings.length === HEADINGS_MAX || name === 'Paragraph' || name === 'Table') return false
       if (!/Heading\d$/.test(name)) return true
-      const words = spansOf(state, from, to, [], tree)
+      const text = spansOf(state, from, to, [], tree)
         .filter(span => span.from >= from && span.to <= to && ['hidden', 'blank', 'comment', 'lineBreak'].includes(span.kind))
         .sort((one, other) => other.from - one.from)
         .reduce(
           (text, span) => text.slice(0, span.from - from) + (span.kind === 'lineBreak' ? ' ' : '') + text.slice(span.to - from),
           state.sliceDoc(from, to),
         )
-      if (/[^#\s]/.test(words)) headings.push({ at: from, level: Number(name.at(-1)), words: words.trim().replace(/\s+/g, ' ') })
+      if (/[^#\s]/.test(text)) headings.push({ at: from, level: Number(name.at(-1)), text: text.trim().replace(/\s+/g, ' ') })
       return false
     },
   })
