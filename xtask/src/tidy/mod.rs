@@ -5,7 +5,8 @@
 //! - [`crates`]: dependencies between our crates, and centrally declared dependency versions.
 //! - [`imports`]: import cycles, and layering in the node and the service.
 //! - [`links`]: links within the documentation, and references to it from other files.
-//! - [`sources`]: module docs, file sizes, and the use of APIs that are reserved for the runtime facade.
+//! - [`sizes`]: the length of source files, and their number per folder.
+//! - [`sources`]: module docs, and the use of APIs that are reserved for the runtime facade.
 //! - [`widths`]: line width of comments and Markdown prose.
 
 use std::fs;
@@ -17,6 +18,7 @@ use crate::{TaskResult, translations};
 mod crates;
 mod imports;
 mod links;
+mod sizes;
 mod sources;
 mod widths;
 
@@ -28,10 +30,12 @@ pub(crate) fn tidy() -> TaskResult {
     let mut faults = Vec::new();
     crates::check(&root(), &mut faults)?;
     let mut files = Vec::new();
-    for path in source_files(&root(), &["rs", "md", "ts", "mjs", "py", "toml", "yml", "yaml", "txt"])? {
+    let extensions = [sizes::SOURCE_EXTENSIONS, &["md", "toml", "yml", "yaml", "txt"]].concat();
+    for path in source_files(&root(), &extensions)? {
         let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         files.push((path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned(), text));
     }
+    sizes::check(&files, &mut faults);
     files.retain(|(name, _)| !(name.ends_with(".md") && SAMPLES.iter().any(|dir| name.starts_with(dir))));
     links::check(&files, |path| root().join(path).exists(), &mut faults);
     files.retain(|(name, _)| name.ends_with(".rs") || name.ends_with(".md"));

@@ -1,7 +1,4 @@
-//! Checks module docs, file sizes, and the use of APIs that are reserved for the runtime facade.
-
-/// Maximum number of lines per file. A longer file likely has more than one responsibility.
-const FILE_LINES_MAX: usize = 600;
+//! Checks module docs and the use of APIs that are reserved for the runtime facade.
 
 /// APIs that only `rustidocs_runtime` may use directly, so that the simulator can replace them.
 const FACADE_ONLY: &[&str] = &[
@@ -41,10 +38,6 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
     }
     if !text.starts_with("//!") {
         faults.push(format!("{name}:1: missing module doc comment (`//!`)"));
-    }
-    let lines = text.lines().count();
-    if lines > FILE_LINES_MAX {
-        faults.push(format!("{name}: {lines} lines; split files longer than {FILE_LINES_MAX} lines"));
     }
     let product = non_test_lines(text);
     for (number, line) in text.lines().enumerate() {
@@ -95,10 +88,9 @@ mod tests {
     }
 
     #[test]
-    fn rejects_undocumented_or_oversized_file() {
+    fn rejects_undocumented_file() {
         assert_eq!(violation_count("cluster/src/a.rs", "//! What it is for.\n"), 0);
         assert_eq!(violation_count("cluster/src/a.rs", "fn main() {}\n"), 1);
-        assert_eq!(violation_count("cluster/src/a.rs", &"//! x\n".repeat(FILE_LINES_MAX + 1)), 1);
     }
 
     #[test]
