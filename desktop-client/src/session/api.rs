@@ -38,6 +38,12 @@ pub enum Body {
 }
 
 impl Api {
+    /// Returns a client whose requests all fail, for widget tests.
+    #[cfg(all(test, feature = "window"))]
+    pub(crate) fn disconnected() -> Api {
+        Api(mpsc::channel(1).0)
+    }
+
     /// Returns a channel that is signaled whenever the topic may have changed.
     pub async fn watch(&self, topic: ChangeTopic) -> mpsc::Receiver<()> {
         let (changed, changes) = mpsc::channel(1);

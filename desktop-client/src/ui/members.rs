@@ -128,7 +128,7 @@ impl Panel<MembersDialog> {
         });
         let sessions = self.sessions_button(id, name);
         sessions.set_visible(*state == MemberState::Active);
-        let role = self.dropdown(
+        let role = self.setting(
             &tr!("Role for {name}", name),
             (&translated_choices(ROLES), role),
             async move |panel, role| {

@@ -11,7 +11,7 @@
 //! - [`find_bar`]: a page's find bar. `suggestions`: completions for mentions and links.
 //! - [`dialogs`]: prompts, the About dialog and the keyboard shortcuts window.
 //! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
-//!   [`trash`], [`members`] and [`cluster`].
+//!   [`trash`], [`members`] and [`cluster`]. [`choices`]: their drop-downs.
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
 //! - `widgets`: boxes and scrolling areas. `weak`: callbacks that do not keep their target alive.
@@ -29,6 +29,7 @@ pub mod adaptive;
 pub mod audit;
 pub mod banner;
 pub mod changes;
+pub mod choices;
 pub mod cluster;
 pub mod collaborators;
 pub mod comments;

@@ -9,7 +9,7 @@ use relm4::{adw, gtk};
 use rustidocs_document::users::Author;
 
 use super::accessible::{flat_icon_button, with_accessible_name};
-use super::adaptive::{ellipsize_dropdown, is_narrow, wrap_box};
+use super::adaptive::{is_narrow, wrap_box};
 use super::widgets::vbox;
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
@@ -97,32 +97,6 @@ impl<T: 'static> Panel<T> {
         button.set_valign(gtk::Align::Center);
         button.connect_clicked(move |_| action());
         button
-    }
-
-    /// Creates a drop-down with `value` initially selected.
-    pub fn dropdown<V: Clone + PartialEq + 'static>(
-        self: &Rc<Self>,
-        name: &str,
-        (choices, value): (&[(V, &str)], &V),
-        work: impl AsyncFn(&Rc<Self>, V) -> PanelResult + 'static,
-    ) -> gtk::DropDown {
-        let choice: gtk::DropDown = with_accessible_name(name);
-        choice.set_model(Some(&gtk::StringList::new(&choices.iter().map(|it| it.1).collect::<Vec<_>>())));
-        choice.set_selected(
-            choices.iter().position(|it| it.0 == *value).and_then(|at| at.try_into().ok()).unwrap_or(0),
-        );
-        choice.set_valign(gtk::Align::Center);
-        ellipsize_dropdown(&choice);
-        let values: Vec<V> = choices.iter().map(|it| it.0.clone()).collect();
-        let (panel, work) = (Rc::downgrade(self), Rc::new(work));
-        choice.connect_selected_notify(move |choice| {
-            if let Some((panel, value)) = panel.upgrade().zip(values.get(choice.selected() as usize).cloned())
-            {
-                let work = Rc::clone(&work);
-                panel.run(async move |panel| work(panel, value).await);
-            }
-        });
-        choice
     }
 }
 

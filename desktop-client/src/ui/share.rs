@@ -13,6 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
+use super::choices::{Choice, enable_when_chosen};
 use super::panel::{
     Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
     selected_value, translated_choices,
@@ -277,7 +278,7 @@ impl Panel<ShareDialog> {
     fn show_members(self: &Rc<Self>, sharing: &Sharing, members: &[TeamMember]) {
         let choose = |name: &str, rights: &[_], role: Option<AccessRole>, id: Option<String>| {
             let give = async move |panel: &Rc<Self>, right| panel.grant(id.clone(), right).await;
-            row(name, "", [self.dropdown(name, (rights, &Permission::Role(role)), give).upcast()])
+            row(name, "", [self.setting(name, (rights, &Permission::Role(role)), give).upcast()])
         };
         let rights = translated_choices(RIGHTS);
         let (mut rows, mut rest) = (Vec::new(), vec![(None, tr("Add people…"))]);
@@ -291,15 +292,30 @@ impl Panel<ShareDialog> {
                 None => rest.push((Some(id.clone()), name)),
             }
         }
-        rows.push(choose(tr("All members"), &rights[..4], sharing.workspace, None));
+        rows.push(choose(tr("All members"), &rights[..rights.len() - 1], sharing.workspace, None));
         if rest.len() > 1 {
-            let add = self.dropdown(tr("Add people"), (&rest, &None), async |panel, id| match id {
-                Some(_) => panel.grant(id, Permission::Role(Some(AccessRole::Write))).await,
-                None => Ok(()),
-            });
-            rows.push(row("", "", [add.upcast()]));
+            rows.push(self.add_people_row(&rest));
         }
         self.parts.people.set(rows);
+    }
+
+    /// Creates the form for giving another member access. `people` starts with a placeholder.
+    fn add_people_row(self: &Rc<Self>, people: &[(Option<String>, &str)]) -> adw::ActionRow {
+        let mut roles = vec![(None, tr("Access level"))];
+        roles.extend(ROLES.map(|(role, label)| (Some(role), tr(label))));
+        let person = Choice::new(tr("Add people"), people, &None);
+        let role = Choice::new(tr("Access level"), &roles, &None);
+        let person_widget = person.widget.clone();
+        let role_widget = role.widget.clone();
+
+        let add = self.button(tr("Add"), tr("Add"), async move |panel| {
+            let Some(member) = person.selected().flatten() else { return Ok(()) };
+            let Some(role) = role.selected().flatten() else { return Ok(()) };
+            panel.grant(Some(member), Permission::Role(Some(role))).await
+        });
+        add.add_css_class("suggested-action");
+        enable_when_chosen(&add, &[&person_widget, &role_widget]);
+        row("", "", [person_widget.upcast(), role_widget.upcast(), add.upcast()])
     }
 
     /// Grants a permission to one member or to everyone. Other permissions may have changed while the dialog

@@ -82,7 +82,16 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     eve.click("Share folder");
     eve.click("Add people");
     eve.press(&["End", "Return"]);
+    eve.click("Access level");
+    eve.press(&["Down", "Down", "Return"]);
+    eve.click("Add");
     eve.wait_for_label("Stop sharing");
+    let folder = backend.request("GET /folders", &json!({}))["folders"][0].take();
+    let ben_id = issued["member"]["id"].as_str().unwrap_or_default();
+    assert_eq!(folder["sharing"]["people"], json!({ ben_id: "comment" }));
+    eve.click("All members");
+    eve.press(&["End", "Return"]);
+    eve.wait_for_label("Save: All members");
     eve.shot("share-folder");
     eve.press(&["Escape"]);
     eve.click("Rename…");

@@ -72,6 +72,8 @@ await serve({
     await press('Work')
     await press('Share folder')
     await page.getByLabel('Add people…').selectOption({ label: 'Ben' })
+    await page.getByLabel('Access level').selectOption({ label: 'Editor' })
+    await press('Add')
     await page.getByRole('button', { name: 'Stop sharing' }).waitFor()
     await accessible(page)
     await shot('share-folder')

@@ -113,6 +113,16 @@ export async function until (what, isSo) {
 export const saved = page => until('everything is saved', async () =>
   (await status(page).textContent()) === 'All changes saved' || await status(page).textContent())
 
+/** Saves a page in light and dark mode if `RUSTIDOCS_SCREENSHOTS` names a directory. */
+export async function screenshots (page, name) {
+  const folder = process.env.RUSTIDOCS_SCREENSHOTS
+  if (folder === undefined) return
+  for (const colorScheme of ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme })
+    await page.screenshot({ path: join(folder, `${name}-${colorScheme}.png`) })
+  }
+}
+
 /** Takes a screenshot of each open page, and returns their directory. */
 async function pictures () {
   const folder = mkdtempSync(join(tmpdir(), 'rustidocs-pages-'))

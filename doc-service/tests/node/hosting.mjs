@@ -80,8 +80,9 @@ async function look (page, name) {
 async function shareWith (page, name, right) {
   await button(page, 'Share').click()
   await page.getByRole('combobox', { name: 'Add people…' }).selectOption({ label: name })
+  await page.getByRole('combobox', { name: 'Access level' }).selectOption(right)
+  await page.getByRole('button', { name: 'Add', exact: true }).click()
   const choice = page.getByRole('combobox', { name, exact: true })
-  await choice.selectOption(right)
   await until(`${name} has the right`, async () => await choice.inputValue() === right)
 }
 

@@ -165,6 +165,33 @@ fn browser_manages_accounts_folders_and_access_requests() {
 }
 
 #[test]
+fn browser_changes_permissions_only_after_confirmation() {
+    let (stage, root) = start_fixture(&[]);
+    let (ana, invitation) = root.invite("Ana", "admin");
+    let members = ["Mara", "Mia", "Mike"].map(|name| root.add_member(name, "write"));
+    let roles = |id: &str| json!(members.each_ref().map(|member| member.role(id)));
+    for (id, folder) in [("plan", ""), ("budget", "Work")] {
+        root.request("POST /documents", json!({ "kind": "text", "id": id, "folder": folder }));
+        root.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana }));
+    }
+    let mut browser = Yjs::run(&["permissions.mjs", &stage.address()]);
+
+    browser.call("addPerson", json!({ "invitation": invitation }));
+    assert_eq!(roles("plan"), json!([null, null, "comment"]));
+    browser.call("browseAndClose", json!({}));
+    assert_eq!(roles("plan"), json!([null, null, "comment"]));
+    browser.call("changeAccess", json!({}));
+    assert_eq!(roles("plan"), json!(["read", "read", "admin"]));
+
+    browser.call("shareFolder", json!({}));
+    assert_eq!(roles("budget"), json!([null, null, "comment"]));
+
+    assert_eq!(browser.call("changeRole", json!({})), json!([]));
+    let team_roles = members.each_ref().map(|member| member.get("/access")["role"].take());
+    assert_eq!(team_roles, ["write", "read", "write"]);
+}
+
+#[test]
 fn token_shapes_of_common_identity_providers_are_supported() {
     let port = ports::free_port().to_string();
     let issuer = format!("http://127.0.0.1:{port}");

@@ -161,6 +161,8 @@ export const team = {
     newOwnerHint: tr('You’ll become the owner of those documents.'),
     everybody: tr('All members'),
     addPerson: tr('Add people…'),
+    accessLevel: tr('Access level'),
+    add: tr('Add'),
     noAccess: tr('No access'),
     owns: tr('Owner'),
     cluster: {

@@ -1,21 +1,19 @@
 // The members who have access to a document or a folder.
 
 import { request, WAIT_MS } from '../api'
-import type { AccessRole, Sharing } from '../generated/http'
+import type { AccessRole, Sharing, TeamMember } from '../generated/http'
 import { messages } from '../messages'
 import { readMembers } from '../team/members'
-import { fill, h } from '../ui/dom'
-import { entry, type RequestRunner } from '../ui/panel'
+import { h } from '../ui/dom'
+import { dropdown, entry, type Options, type RequestRunner, replaceRows } from '../ui/panel'
 
 const labels = messages.team
 
 type Permission = AccessRole | 'none' | 'owner'
 
-const RIGHTS: [Permission, string][] = [
-  ['none', labels.noAccess],
-  ...(Object.entries(messages.roles) as [AccessRole, string][]),
-  ['owner', labels.owns],
-]
+const ROLES = Object.entries(messages.roles) as Options<AccessRole>
+
+const RIGHTS: Options<Permission> = [['none', labels.noAccess], ...ROLES, ['owner', labels.owns]]
 
 /** A document or a folder. */
 interface Subject {
@@ -59,10 +57,9 @@ export function userList(
     if (sharing === undefined) return
     const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
     const [named, rest] = [others.filter(({ id }) => id in sharing.people), others.filter(({ id }) => !(id in sharing.people))]
-    const choices: [string, string][] = [['', labels.addPerson], ...rest.map(({ id, name }): [string, string] => [id, name])]
     const row = (name: string, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
-      entry(name, null, attempts.choice(name, rights, right, grant(id)))
-    fill(
+      entry(name, null, attempts.setting(name, rights, right, grant(id)))
+    replaceRows(
       list,
       entry(
         members.find(({ id }) => id === sharing.owner)?.name ?? messages.someone,
@@ -71,14 +68,22 @@ export function userList(
       ),
       ...named.map(({ id, name }) => row(name, RIGHTS, sharing.people[id]!, id)),
       row(labels.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
-      rest.length > 0 &&
-        h(
-          'li',
-          {},
-          attempts.choice(labels.addPerson, choices, '', id => grant(id)('write')),
-        ),
+      rest.length > 0 && addPeopleRow(rest, attempts, (id, role) => grant(id)(role)),
     )
   }
   void attempts.run(read)
   return list
+}
+
+/** Creates the form for giving one of these members access. */
+function addPeopleRow(
+  members: TeamMember[],
+  attempts: RequestRunner,
+  grant: (member: string, role: AccessRole) => Promise<void>,
+): HTMLElement {
+  const names: Options<string> = members.map(({ id, name }) => [id, name])
+  const person = dropdown(labels.addPerson, [['', labels.addPerson], ...names], '')
+  const role = dropdown(labels.accessLevel, [['', labels.accessLevel], ...ROLES], '')
+  const add = attempts.confirmButton([person, role], labels.add, () => grant(person.value, role.value as AccessRole))
+  return h('li', { class: 'add-people' }, person, role, add)
 }

@@ -7,7 +7,7 @@ import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
-import { entry, RequestRunner } from '../ui/panel'
+import { entry, RequestRunner, replaceRows } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 import { invitationFor, openSessions, showCredential } from './account'
 
@@ -22,7 +22,8 @@ export const readMembers = async (): Promise<TeamMember[]> => (await request<Mem
 export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': labels.members }), h('div', { role: 'status' })]
-  const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
+  const read = async (): Promise<void> =>
+    replaceRows(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
   const row = ({ id, name, email, role, state, suspended, budget }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
     const facts = [email, suspended ? labels.suspended : labels.states[state]].filter(Boolean).join(' · ')
@@ -47,7 +48,7 @@ export function openMembers(self?: string): void {
       facts,
       state !== 'program' && attempts.button(labels.inviteAgain, invite, `${labels.inviteAgain}: ${name}`),
       state === 'active' && attempts.button(labels.sessions, () => openSessions(id, name), labels.sessionsOf(name)),
-      attempts.choice(`${labels.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
+      attempts.setting(`${labels.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } }).then(read)),
       limits,
       attempts.button(toggle, suspend, `${toggle}: ${name}`),
       attempts.button(labels.remove, confirmAction, `${labels.remove}: ${name}`),
