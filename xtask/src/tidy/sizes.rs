@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn generated_files_and_prose_can_be_long() {
         let generated = file("src/a.ts", "// Generated from the Rust types.", FILE_LINES_MAX + 1);
-        let prose = file("docs/a.md", "", FILE_LINES_MAX + 1);
+        let prose = file("README.md", "", FILE_LINES_MAX + 1);
         assert!(violations(&[generated, prose]).is_empty());
     }
 
