@@ -6,12 +6,13 @@
 
 use std::rc::Rc;
 
-use adw::prelude::*;
+use gtk::prelude::*;
 use relm4::gtk;
 
 use super::accessible::with_accessible_name;
 use super::adaptive::ellipsize_dropdown;
 use super::panel::{Panel, PanelResult};
+use super::widgets::hbox;
 use crate::i18n::tr;
 
 /// A drop-down, and the values of its options.
@@ -97,9 +98,10 @@ impl<T: 'static> Panel<T> {
         enable_when_chosen(&button, &[&dropdown]);
         button.bind_property("sensitive", &button, "visible").sync_create().build();
 
-        let controls = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-        controls.append(&dropdown);
-        controls.append(&button);
+        // The drop-down fills any extra width that the box gets, but the box does not ask for any.
+        let controls = hbox(6, &[&dropdown, &button]);
+        controls.set_hexpand(false);
+        dropdown.set_hexpand(true);
         controls
     }
 }

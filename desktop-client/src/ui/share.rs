@@ -18,6 +18,7 @@ use super::panel::{
     Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
     selected_value, translated_choices,
 };
+use super::widgets::hbox;
 use crate::i18n::{msgid, tr};
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, ServerAddress};
@@ -278,7 +279,9 @@ impl Panel<ShareDialog> {
     fn show_members(self: &Rc<Self>, sharing: &Sharing, members: &[TeamMember]) {
         let choose = |name: &str, rights: &[_], role: Option<AccessRole>, id: Option<String>| {
             let give = async move |panel: &Rc<Self>, right| panel.grant(id.clone(), right).await;
-            row(name, "", [self.setting(name, (rights, &Permission::Role(role)), give).upcast()])
+            let setting =
+                self.setting(&tr!("Role for {name}", name), (rights, &Permission::Role(role)), give);
+            row(name, "", [setting.upcast()])
         };
         let rights = translated_choices(RIGHTS);
         let (mut rows, mut rest) = (Vec::new(), vec![(None, tr("Add people…"))]);
@@ -315,7 +318,7 @@ impl Panel<ShareDialog> {
         });
         add.add_css_class("suggested-action");
         enable_when_chosen(&add, &[&person_widget, &role_widget]);
-        row("", "", [person_widget.upcast(), role_widget.upcast(), add.upcast()])
+        row("", "", [hbox(6, &[&person_widget, &role_widget, &add]).upcast()])
     }
 
     /// Grants a permission to one member or to everyone. Other permissions may have changed while the dialog

@@ -86,12 +86,9 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     eve.press(&["Down", "Down", "Return"]);
     eve.click("Add");
     eve.wait_for_label("Stop sharing");
-    let folder = backend.request("GET /folders", &json!({}))["folders"][0].take();
-    let ben_id = issued["member"]["id"].as_str().unwrap_or_default();
-    assert_eq!(folder["sharing"]["people"], json!({ ben_id: "comment" }));
-    eve.click("All members");
+    eve.click("Role for Ben");
     eve.press(&["End", "Return"]);
-    eve.wait_for_label("Save: All members");
+    eve.wait_for_label("Save: Role for Ben");
     eve.shot("share-folder");
     eve.press(&["Escape"]);
     eve.click("Rename…");
@@ -101,6 +98,10 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     wait::until("the folder is renamed", || {
         backend.request("GET /folders", &json!({}))["folders"][0]["path"] == "Team"
     });
+    // Eve selected Owner for Ben, but did not save it.
+    let folder = backend.request("GET /folders", &json!({}))["folders"][0].take();
+    let ben_id = issued["member"]["id"].as_str().unwrap_or_default();
+    assert_eq!(folder["sharing"]["people"], json!({ ben_id: "comment" }));
     eve.press(&["ctrl+n"]);
     ben.wait_for_label("Untitled document");
     eve.shot("folder");

@@ -35,8 +35,8 @@ async function confirm (name) {
 
 /** Moves through all of a dropdown's options, and stops at the one with this label. */
 async function browse (name, label) {
-  const options = await dropdown(name).locator('option').allTextContents()
   await dropdown(name).focus()
+  const options = await dropdown(name).locator('option').allTextContents()
   await press('Home', ...options.map(() => 'ArrowDown'))
   await press(...options.slice(options.indexOf(label) + 1).map(() => 'ArrowUp'))
   assert.equal(await selected(name), label)
