@@ -71,8 +71,13 @@ await serve({
     await ana.getByText('4 unsaved changes').waitFor()
     await ana.goto('d/costs')
     await shows(ana, 'A2', 'cake')
-    // The app has no id for row 900.
     for (const [name, words] of [['B1', '3'], ['B2', '4'], ['A900', 'far']]) await enter(ana, name, words)
+    // Row 900 is not in the offline copy.
+    await ana.getByText('This cell isn’t loaded.').waitFor()
+    await ana.getByText('2 unsaved changes').waitFor()
+    // The app has no id for that row, so it can resize it only by position.
+    const header = ana.getByRole('rowheader', { name: '900' })
+    await header.dblclick({ position: { x: 10, y: (await header.boundingBox()).height - 2 } })
     await ana.getByText('3 unsaved changes').waitFor()
     await ana.reload()
     await shows(ana, 'B2', '4')
@@ -90,7 +95,7 @@ await serve({
     await Promise.all([saved(ana), saved(other)])
     await shows(ana, 'B2', '3')
     const told = (await Promise.all([ana, other].map(page => page.locator('.missing li').allTextContents()))).flat()
-    assert.deepEqual(told, ['Sheet1!A900: far – Someone moved rows or columns while you were editing.'])
+    assert.deepEqual(told, ['Row or column size – Someone moved rows or columns while you were editing.'])
     for (const page of [ana, other]) await page.getByText(/Ana entered “4”, and .+ deleted the row/).waitFor()
     await other.getByRole('button', { name: 'Restore “newer”' }).click()
     await shows(ana, 'B2', 'newer')
@@ -98,7 +103,7 @@ await serve({
     // Until the user dismisses the banner, a new tab reports the rejected edits again but does not resend
     // them.
     await ana.reload()
-    await banner.getByText('A900: far').waitFor()
+    await banner.getByText('Row or column size').waitFor()
     assert.doesNotMatch(await status(ana).textContent(), /unsaved/)
     await accessible(ana)
     await banner.getByRole('button').click()

@@ -119,6 +119,32 @@ fn keystrokes_are_applied_correctly_when_the_service_stalls() {
 }
 
 #[test]
+fn cells_that_are_not_loaded_are_locked_in_the_browser() {
+    let stage = single_node();
+    let send = |method: &str, path: &str, body: Value| {
+        let response = request(&stage.service, method, path, Some(body));
+        assert!(response.status < 300, "{method} {path}: {}", response.body);
+    };
+    let record = |row: usize| (1..=26).map(|col| (row * 100 + col).to_string()).collect::<Vec<_>>();
+    let mut records: Vec<_> = (1..=200).map(record).collect();
+    send("POST", "/documents", json!({ "kind": "sheet", "id": "records" }));
+    send("PUT", "/documents/records/values/A1", json!({ "values": records }));
+    send("POST", "/documents/records/edits", json!([{ "do": "add_sheet" }]));
+
+    let mut ana = Yjs::run(&["unloaded.mjs", &stage.address()]);
+    for step in ["typeAhead", "loseConnection", "tryToEdit", "copyAndSum", "finishEdit"] {
+        ana.call(step, json!({}));
+    }
+    assert_eq!(ana.call("faults", json!({})), json!([]));
+
+    records[189][1] = "ahead".to_owned();
+    records[0][0] = "loaded".to_owned();
+    records[1][0] = "scrolled".to_owned();
+    let csv = request(&stage.service, "GET", "/documents/records?format=csv", None).body;
+    assert_eq!(csv.lines().map(|line| line.split(',').collect()).collect::<Vec<Vec<_>>>(), records);
+}
+
+#[test]
 fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
     let (stage, admin) = team::start_fixture(&[]);
     let does = |request: &str, body: Value| {

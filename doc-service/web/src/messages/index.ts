@@ -237,6 +237,8 @@ export const messages = {
     tabHint: tr('Double-click to rename, or right-click for more options'),
     sheetDeleted: (name: string) => tr('“{name}” was deleted. Undo to restore it.', { name }),
     notOffline: tr('This action isn’t available offline.'),
+    notLoaded: tr('Not loaded'),
+    locked: tr('This cell isn’t loaded. Reconnect to edit it.'),
     find: tr('Find'),
     found: (number: number, count: number) => tr('{number} of {count}', { number, count }),
     notFound: tr('No matches'),

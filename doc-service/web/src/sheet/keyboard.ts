@@ -123,7 +123,7 @@ export class SheetKeyboard {
         break
       case ';':
       case ':':
-        this.page.dispatch({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
+        this.page.input.replace(now(key === ':'))
         break
       case 'd':
         actions.fill('rows')

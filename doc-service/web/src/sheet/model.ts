@@ -148,11 +148,22 @@ export class Model {
     return content?.sheet === this.view.sheet && String(content.at) === String(this.selection.active) ? content : undefined
   }
 
+  /** The active cell's ids, or its position if it is not loaded. */
+  get activeCell(): Cell {
+    return this.activeContent?.cell ?? this.name(this.selection.active)
+  }
+
+  /** Drops the active cell's data unless the grid shows that cell, so that no hatched cell can be edited. */
+  dropUnloadedContent(): void {
+    if (!this.isLoaded(this.selection.active)) this.content = undefined
+  }
+
   /**
    * Returns the active cell's editable text after these commands are applied, or `null` if it must be fetched
    * from the service.
    */
   inputText(unanswered: Command[]): string | null {
+    if (!hasIds(this.activeCell)) return null
     const { active } = this.selection
     for (const command of unanswered.toReversed()) {
       if (command.do !== 'type' && !KEEPING.has(command.do)) return null
@@ -160,8 +171,7 @@ export class Model {
         return command.text
     }
     const { text = '', typed = text, long = false } = this.cell(...active) ?? {}
-    const isSeen = this.name(active).every(line => typeof line === 'string')
-    return isSeen && !long ? typed : (this.activeContent?.text ?? null)
+    return this.isLoaded(active) && !long ? typed : (this.activeContent?.text ?? null)
   }
 
   /** A cell's current position, or `null` if it is out of view or deleted. */
@@ -203,7 +213,12 @@ export class Model {
     return isInside ? { active: [range.top, range.left], extent: [range.top, range.left] } : selection
   }
 
-  /** True if these cells are loaded. */
+  /** True if a cell is in the loaded rectangle or its frozen panes. Nothing is known about any other cell. */
+  isLoaded(at: CellPosition): boolean {
+    return hasIds(this.name(at))
+  }
+
+  /** True if these cells are in the loaded rectangle. */
   covers({ top, bottom, left, right }: Rectangle): boolean {
     const { row, col, rows, cols } = this.view
     return row <= top && bottom < row + rows.length && col <= left && right < col + cols.length
@@ -225,6 +240,11 @@ export class Model {
     const { top, bottom, left, right } = rectangle(this.selection)
     return axis === 'rows' ? right - left + 1 === this.cols.count : bottom - top + 1 === this.rows.count
   }
+}
+
+/** True if a cell is identified by ids. The service sends them together with the cell's content. */
+export function hasIds(cell: Cell): boolean {
+  return cell.every(line => typeof line === 'string')
 }
 
 /** True if all cells of `part` are in `whole`. */

@@ -24,7 +24,7 @@ import { SheetKeyboard } from './keyboard'
 import { Model, type Selection } from './model'
 import { cellName } from './names'
 import type { NoticeView } from './protocol'
-import { showUsers, summarize } from './status'
+import { resetSummary, showUsers, summarize } from './status'
 import { SheetConnection } from './sync/connection'
 import { SheetCopy } from './sync/copy'
 import { CellLoader } from './sync/loader'
@@ -249,7 +249,7 @@ export class SheetPage {
         this.loader.resume()
         this.sendSelection()
       },
-      onClose: () => this.answers.onClose(),
+      onClose: () => this.onDisconnect(),
       onLost: () => this.notify(messages.grid.lost),
       onWaiting: command => this.input.showInput(command),
       describe: command => this.input.describe(command),
@@ -287,6 +287,13 @@ export class SheetPage {
   }
 
   // Incoming messages
+
+  private onDisconnect(): void {
+    this.answers.onClose()
+    this.model.dropUnloadedContent()
+    this.showContent()
+    resetSummary(this.session, this.model)
+  }
 
   private sendUser(): void {
     const { name, color, device } = this.session
@@ -472,7 +479,7 @@ export class SheetPage {
     selection = this.model.selection
     this.showContent()
     this.nameBox.value = cellName(selection.active)
-    summarize(this.session, this.model)
+    resetSummary(this.session, this.model)
     if (reveals) this.grid.reveal(selection.extent)
     this.grid.drawSelection()
     this.grid.draw()

@@ -22,6 +22,11 @@ export function summarize(session: Session, model: Model, summary?: Summary): vo
   session.report({ summary: count === 0 ? size : messages.grid.summary(sum, average, count) })
 }
 
+/** Replaces the selection's totals with its size, because only the service can calculate new ones. */
+export function resetSummary(session: Session, model: Model): void {
+  summarize(session, model, { sum: '', average: '', count: 0 })
+}
+
 /** Shows the collaborators, deduplicated. */
 export function showUsers(session: Session, model: Model): void {
   const { name, color } = session

@@ -43,12 +43,8 @@ export function runInOrder(run: () => void, text = ''): void {
   else if (held.length < HELD_MAX) held.push({ run, text })
 }
 
-/** Returns the text of the buffered input. */
-export const heldText = (): string =>
-  held
-    .map(({ text }) => text)
-    .join('')
-    .trim()
+/** Returns the text of the buffered input, preceded by `before`. */
+export const heldText = (before = ''): string => [before, ...held.map(({ text }) => text)].join('').trim()
 
 /** Discards the buffered input. */
 export function dropHeld(): void {

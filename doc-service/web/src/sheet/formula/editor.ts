@@ -68,6 +68,8 @@ export class Editor {
   /** The reference most recently inserted by selecting cells in the grid. */
   private pointed: { start: number; end: number; cells: Selection } | null = null
   private canWrite = false
+  /** True if the cell's content is missing and cannot be loaded now. */
+  private isLocked = false
   private caretSeen = 0
 
   constructor(private readonly on: Handlers) {
@@ -79,7 +81,7 @@ export class Editor {
       field.addEventListener('blur', () => this.help.hide())
     }
     this.bar.addEventListener('focus', () => {
-      if (this.isEditing || !this.canWrite) return
+      if (this.isEditing || this.bar.readOnly) return
       this.start('change')
       this.isEarly = this.offered === null
       if (this.isEarly) this.on.needsContent()
@@ -99,17 +101,20 @@ export class Editor {
 
   setCanWrite(canWrite: boolean): void {
     this.canWrite = canWrite
-    this.bar.readOnly = !canWrite
+    this.updateBar()
   }
 
-  /** Shows the active cell's content, unless editing. `null` if not loaded yet. */
-  show(target: Target | null, text: string | null): void {
+  /** Shows the active cell's content, unless editing. `null` if not loaded, and `isLocked` if it cannot be. */
+  show(target: Target | null, text: string | null, isLocked: boolean): void {
+    if (this.isEarly && isLocked) this.stop()
     if (this.isEditing && (!this.isEarly || text === null)) return
     // Any text already in the formula bar must be IME input.
     this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
     this.isEarly = false
     this.target = target
     this.offered = text
+    this.isLocked = isLocked
+    this.updateBar()
   }
 
   /** Focuses the open field. */
@@ -243,6 +248,13 @@ export class Editor {
   private start(mode: 'replace' | 'change'): void {
     this.mode = mode
     this.pointed = null
+    this.isLocked = false
+    this.updateBar()
+  }
+
+  private updateBar(): void {
+    this.bar.readOnly = !this.canWrite || this.isLocked
+    this.bar.placeholder = this.isLocked ? messages.grid.notLoaded : ''
   }
 
   private stop(): void {

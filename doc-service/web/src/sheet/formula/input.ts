@@ -1,8 +1,11 @@
 // Connects the cell editor to the sheet: opens it on the active cell, keeps it there, and sends its input.
+//
+// Only loaded cells can be edited. Input for any other cell would overwrite content that the user has never
+// seen, and could be delivered long after a disconnect.
 
 import { messages } from '../../messages'
 import type { Grid } from '../grid/grid'
-import type { Model, Selection } from '../model'
+import { hasIds, type Model, type Selection } from '../model'
 import { cellName } from '../names'
 import type { SheetConnection } from '../sync/connection'
 import type { PendingRequests } from '../sync/pending-requests'
@@ -51,15 +54,15 @@ export class CellInput {
 
   /** Shows the active cell's content in the formula bar. Never falls back to its displayed value. */
   showContent(): void {
-    const { model } = this.page
-    const {
-      view: { sheet },
-      selection: { active },
-    } = model
-    this.page.editor.show(
-      { sheet, cell: model.activeContent?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.page.seen() },
-      model.inputText(this.page.connection().pendingCommands),
-    )
+    const { model, editor } = this.page
+    const { pendingCommands, isOpen } = this.page.connection()
+    const text = model.inputText(pendingCommands)
+    editor.show(this.activeTarget(), text, text === null && !isOpen)
+  }
+
+  private activeTarget(): Target {
+    const { view, activeCell, selection, layout } = this.page.model
+    return { sheet: view.sheet, cell: activeCell, at: selection.active, layout, seen: this.page.seen() }
   }
 
   /**
@@ -81,12 +84,23 @@ export class CellInput {
 
   /** Sends committed input to the service. */
   enter(target: Target, text: string): void {
-    // While offline, cells that were not downloaded appear empty even if they have content.
-    const seen = !this.page.connection().isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
-    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
+    if (!hasIds(target.cell)) return this.page.notify(`${messages.grid.locked} ${messages.grid.youTyped(text)}`)
+    const command: Command = {
+      do: 'type',
+      sheet: target.sheet,
+      at: target.cell,
+      text,
+      layout_id: target.layout,
+      seen: target.seen,
+    }
     if (!this.page.dispatch(command)) return
     this.entered.set(this.page.connection().last, { target, text })
     this.showInput(command)
+  }
+
+  /** Replaces the active cell's content without opening the editor. */
+  replace(text: string): void {
+    this.whenEditable(text, () => this.enter(this.activeTarget(), text))
   }
 
   /** Returns a user-facing description of a command that can be queued. */
@@ -119,14 +133,21 @@ export class CellInput {
     if (!this.page.canWrite()) return
     this.page.grid.reveal(this.page.model.selection.active)
     if (text === null) this.withContent(() => editor.begin(null))
-    else editor.begin(text)
+    else this.whenEditable(text, () => editor.begin(text))
+  }
+
+  /** Runs a callback once the active cell is loaded. `typed` is shown to the user if the connection is lost. */
+  private whenEditable(typed: string, run: () => void): void {
+    const { model, answers } = this.page
+    if (hasIds(model.activeCell)) return run()
+    answers.wait(() => (hasIds(model.activeCell) ? run() : this.page.notify(messages.grid.locked)), typed)
   }
 
   /** Runs a callback once the active cell's editable text is available. */
   withContent(run?: () => void): void {
     const isKnown = (): boolean => this.page.model.inputText(this.page.connection().pendingCommands) !== null
     if (isKnown()) return run?.()
-    this.page.answers.wait(() => (isKnown() ? run?.() : this.page.notify(messages.grid.notOffline)))
+    this.page.answers.wait(() => (isKnown() ? run?.() : this.page.notify(messages.grid.locked)))
   }
 
   /** Positions the editor over its cell, and highlights the formula's references. */

@@ -1,6 +1,8 @@
 // Cell rendering.
 
 import { SHRINK_MAX } from '../../generated/constants'
+import { messages } from '../../messages'
+import { setAttribute } from '../../ui/dom'
 import type { Borders, CellView } from '../protocol'
 import { lineOf } from '../tools/formatting'
 
@@ -75,6 +77,14 @@ export function renderCell(
     margin: indent === 0 || align === 'center' ? '' : align === 'right' ? `0 ${indent}px 0 0` : `0 0 0 ${indent}px`,
   })
   drawLines(element, borders)
+}
+
+/** Marks a cell whose content is unknown, so that it neither looks nor sounds like an empty one. */
+export function markUnloaded(element: HTMLElement, isUnloaded: boolean): void {
+  if (element.hasAttribute('data-unloaded') === isUnloaded) return
+  setAttribute(element, 'data-unloaded', isUnloaded)
+  setAttribute(element, 'aria-label', isUnloaded && messages.grid.notLoaded)
+  setAttribute(element, 'aria-readonly', isUnloaded && 'true')
 }
 
 /** Font names that contain digits must be quoted, but generic font families must not be. */

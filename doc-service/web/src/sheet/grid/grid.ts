@@ -7,7 +7,7 @@ import { type Model, type Rectangle, rectangle, type Selection } from '../model'
 import { columnName } from '../names'
 import type { Axis as AxisName } from '../protocol'
 import type { CellPosition } from '../sync/requests'
-import { renderCell } from './cell'
+import { markUnloaded, renderCell } from './cell'
 import { type FrozenExtent, frozenExtent, withFrozen } from './frozen'
 import { drawGroups, widthOf } from './outline'
 import { Marks } from './overlays'
@@ -422,6 +422,8 @@ export class Grid {
       const merged = this.model.merges.at([at, col])
       const isFirst = merged?.top === at && merged.left === col
       const width = isFirst ? cols.offset(merged.right + 1) - cols.offset(col) : cols.size(col)
+      // The service also sends the first cell of a merged range that is only partly loaded.
+      markUnloaded(cell, this.model.view.sheet !== '' && !isFirst && !this.model.isLoaded([at, col]))
       setAttribute(cell, 'data-frozen', col < fixed.cols)
       setAttribute(cell, 'aria-haspopup', filter?.row === at && col >= filter.cols[0] && col <= filter.cols[1] ? 'dialog' : null)
       // A frozen cell would hide text that overflows into it.

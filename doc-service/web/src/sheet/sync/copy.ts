@@ -45,8 +45,7 @@ export class SheetCopy {
     if (view === undefined) return
     this.copy.onChange(() => {
       const { active } = this.model.selection
-      const isKnown = this.model.name(active).every(line => typeof line === 'string')
-      const at: CellPosition = isKnown ? active : [view.row + (view.rows.length >> 1), view.col]
+      const at: CellPosition = this.model.isLoaded(active) ? active : [view.row + (view.rows.length >> 1), view.col]
       const whole: Update = { ...this.state, view: { ...view, cells: [...this.cells.values()] }, select: [at, at] }
       return new TextEncoder().encode(JSON.stringify(whole))
     })

@@ -67,15 +67,16 @@ export class PendingRequests {
 
   /**
    * Buffers input until all pending results are displayed. `first` runs before the buffered input is
-   * replayed, or immediately if offline.
+   * replayed, or immediately if offline. `typed` is the input that `first` handles, if any.
    */
-  wait(first?: () => void): void {
+  wait(first?: () => void, typed = ''): void {
     if (!this.page.isOpen()) return first?.()
     const release = hold()
     void this.all().then(isAnswered => {
       if (isAnswered) return release(first)
       // The target cells of these keystrokes are now unknown.
-      if (heldText() !== '') this.page.notify(`${messages.grid.lost} ${messages.grid.youTyped(heldText())}`)
+      const lost = heldText(typed)
+      if (lost !== '') this.page.notify(`${messages.grid.lost} ${messages.grid.youTyped(lost)}`)
       dropHeld()
       release()
     })

@@ -148,7 +148,8 @@ export class CellTools {
     const { model, grid, dispatch: act, canWrite } = this.page
     const { choices } = this
     if (choices === undefined || !canWrite()) return
-    const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
+    const { sheet } = model.view
+    const at = model.activeCell
     const items = choices.words.map(([label, text]) => ({
       label,
       run: () => {
