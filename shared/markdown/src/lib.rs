@@ -52,7 +52,7 @@ pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, keep_caret_in_cell};
 
 /// File extensions that mark a document as plain text or source code when they appear in its title. The web
-/// app lists them in `text/languages.ts`.
+/// app lists them in `text/syntax/languages.ts`.
 const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
                              bash zsh sql toml ts tsx mts cts xml svg yaml yml";
 

@@ -69,7 +69,8 @@ const RANGES_MAX: usize = 50;
 /// The attribute that holds the Markdown source on elements we generate.
 const SOURCE_ATTRIBUTE: &str = "data-rustidocs-markdown";
 
-/// The attribute that marks HTML as copied from a document, with its id. See also `text/clipboard.ts`.
+/// The attribute that marks HTML as copied from a document, with its id. See also
+/// `text/editor/clipboard.ts`.
 const COPY_ATTRIBUTE: &str = "data-rustidocs-copy";
 
 /// Escapes text or an attribute value for HTML and XML. Drops control characters that XML forbids.
