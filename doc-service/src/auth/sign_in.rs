@@ -17,7 +17,7 @@ use super::jwks::JwksSource;
 use super::members::{Account, MemberCredential, MemberError, Team};
 use super::{AccessDenied, AccessRole, Auth, Claims};
 use crate::runtime::announce::PermissionChange;
-use crate::runtime::fetch::{Failure, FetchResponse, fetch};
+use crate::runtime::fetch::{Failure, fetch};
 
 /// Timeout for one request to the identity provider.
 const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);
@@ -207,8 +207,7 @@ pub fn transport(request: HttpRequest) -> BoxFuture<'static, io::Result<HttpResp
         };
         let head = Request::builder().method(parts.method);
         let head = parts.headers.iter().fold(head, |head, (name, value)| head.header(name, value));
-        let FetchResponse { response, connection: _open } =
-            fetch(&url, head, Bytes::from(body), &Encryption::default()).await?;
+        let response = fetch(&url, head, Bytes::from(body), &Encryption::default()).await?;
         let (parts, body) = response.into_parts();
         let body = Limited::new(body, JWKS_BYTES_MAX).collect().await?.to_bytes();
         Ok::<_, Failure>(Response::from_parts(parts, body.to_vec()))

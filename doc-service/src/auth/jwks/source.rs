@@ -1,7 +1,6 @@
 //! Loads a JWKS from a file or URL.
 
 use std::io::Read;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -14,7 +13,7 @@ use rustidocs_runtime::{fs, task};
 use shared::limits::JWKS_BYTES_MAX;
 use url::Url;
 
-use crate::runtime::fetch::{Failure, FetchResponse, fetch, host};
+use crate::runtime::fetch::{Failure, fetch, is_loopback};
 
 /// The value of `--jwks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,10 +32,8 @@ impl FromStr for JwksSource {
             return Ok(JwksSource::File(text.into()));
         }
         let url = Url::parse(text).map_err(|error| error.to_string())?;
-        let host = host(&url);
-        let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
         // Anyone who can tamper with the keys in transit can sign tokens.
-        if url.scheme() == "https" || (url.scheme() == "http" && is_local) {
+        if url.scheme() == "https" || (url.scheme() == "http" && is_loopback(&url)) {
             Ok(JwksSource::Url(url))
         } else {
             Err("expected a file path, an https URL, or an http URL on localhost".to_owned())
@@ -67,7 +64,7 @@ async fn read_file(path: &Path) -> Result<Bytes, Failure> {
 
 async fn download(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> {
     let head = Request::builder().header(ACCEPT, "application/json");
-    let FetchResponse { response, connection: _open } = fetch(url, head, Bytes::new(), encryption).await?;
+    let response = fetch(url, head, Bytes::new(), encryption).await?;
     if response.status() != StatusCode::OK {
         return Err(format!("the server returned {}", response.status()).into());
     }

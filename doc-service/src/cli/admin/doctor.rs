@@ -18,7 +18,7 @@ use crate::api::sockets::certificate::Certificate;
 use crate::config::{CertificateFiles, EndpointFlags, StorageFlags, object_store_for};
 use crate::local_node::LocalNode;
 use crate::runtime::cluster_status::{self, NodeStatus};
-use crate::runtime::fetch::Failure;
+use crate::runtime::fetch::{Failure, Route};
 use crate::runtime::health::Health;
 use crate::runtime::metrics::disk_bytes;
 use crate::store::history;
@@ -230,7 +230,7 @@ async fn check_proxy(url: &Url) -> Finding {
         let head = Request::builder().header("origin", url.origin().ascii_serialization());
         let head = headers.iter().fold(head, |head, (name, value)| head.header(*name, *value));
         let url = Url::parse(&format!("{}/{path}", url.as_str().trim_end_matches('/')))?;
-        probe::status(&url, head, &Encryption::default()).await
+        probe::status(Route::to(&url), &url, head, &Encryption::default()).await
     };
     match ask("healthz", &[]).await {
         Ok(StatusCode::OK) => {}

@@ -10,7 +10,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use url::Url;
 
 use crate::config::CertificateFiles;
-use crate::runtime::fetch::{Failure, fetch};
+use crate::runtime::fetch::{Failure, Route, fetch_by};
 
 /// Response timeout. Checking an unhealthy cluster takes several seconds.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
@@ -25,11 +25,11 @@ pub(super) async fn check_local_health(
     }
     let url = Url::parse(&format!("http{}://{listen}/healthz", if tls.is_some() { "s" } else { "" }))?;
     let trusting = |authorities| Encryption { authorities, any_host: true, ..Encryption::default() };
-    let mut answer = status(&url, Request::builder(), &trusting(None)).await;
+    let mut answer = status(Route::Direct, &url, Request::builder(), &trusting(None)).await;
     if let (Err(_), Some(files)) = (&answer, tls) {
         // The certificate file may include a private CA.
-        answer =
-            status(&url, Request::builder(), &trusting(Some(files.certificate.clone()))).await.or(answer);
+        let encryption = trusting(Some(files.certificate.clone()));
+        answer = status(Route::Direct, &url, Request::builder(), &encryption).await.or(answer);
     }
     match answer.map_err(|why| format!("the service at {listen} is not responding: {why}"))? {
         StatusCode::OK => Ok(()),
@@ -38,6 +38,11 @@ pub(super) async fn check_local_health(
 }
 
 /// Sends a GET request and returns the response status.
-pub(super) async fn status(url: &Url, head: Builder, encryption: &Encryption) -> Result<StatusCode, Failure> {
-    Ok(timeout(ANSWER_MAX, fetch(url, head, Bytes::new(), encryption)).await??.response.status())
+pub(super) async fn status(
+    route: Route,
+    url: &Url,
+    head: Builder,
+    encryption: &Encryption,
+) -> Result<StatusCode, Failure> {
+    Ok(timeout(ANSWER_MAX, fetch_by(route, url, head, Bytes::new(), encryption)).await??.status())
 }

@@ -12,7 +12,7 @@ use object_store::{ClientOptions, ObjectStore, RetryConfig};
 use rustidocs_runtime::client::Encryption;
 use shared::limits::HISTORY_READ_BYTES_MAX;
 
-use crate::runtime::fetch::{Failure, FetchResponse, fetch};
+use crate::runtime::fetch::{Failure, fetch};
 
 /// Opens a bucket, configured by the `AWS_*` environment variables.
 pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, Failure> {
@@ -23,7 +23,7 @@ pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, F
     Ok(Box::new(PrefixStore::new(s3, prefix)))
 }
 
-/// HTTP transport for `object_store`. The crate's built-in client would pull in a second HTTP and TLS stack.
+/// Sends `object_store`'s requests like all our others, with the same proxy, CAs and rule for redirects.
 #[derive(Debug)]
 struct Transport;
 
@@ -42,9 +42,9 @@ impl HttpService for Transport {
             let head = headers.fold(Request::builder().method(parts.method), |head, (name, value)| {
                 head.header(name, value)
             });
-            let (url, body) = (parts.uri.to_string().parse()?, body.collect().await?.to_bytes());
-            let FetchResponse { response, connection: _open } =
-                fetch(&url, head, body, &Encryption::default()).await?;
+            let url = parts.uri.to_string().parse()?;
+            let body = body.collect().await?.to_bytes();
+            let response = fetch(&url, head, body, &Encryption::default()).await?;
             let (parts, body) = response.into_parts();
             let body = Limited::new(body, HISTORY_READ_BYTES_MAX).collect().await?.to_bytes();
             Ok::<_, Failure>(Response::from_parts(parts, body.into()))

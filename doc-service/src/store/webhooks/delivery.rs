@@ -59,6 +59,6 @@ async fn send(webhook: &Webhook, Message { id, body, .. }: &Message) -> Result<(
         .header("webhook-timestamp", timestamp)
         .header("webhook-signature", format!("v1,{}", STANDARD.encode(signature)));
     let url = url::Url::parse(&webhook.url)?;
-    let status = fetch(&url, head, body.clone().into(), &Encryption::default()).await?.response.status();
+    let status = fetch(&url, head, body.clone().into(), &Encryption::default()).await?.status();
     if status.is_success() { Ok(()) } else { Err(format!("the endpoint returned {status}").into()) }
 }

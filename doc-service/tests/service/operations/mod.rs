@@ -5,5 +5,6 @@ mod clock;
 mod health;
 mod machines;
 mod memory;
+mod outgoing_proxy;
 mod standalone;
 mod upgrade;

@@ -17,7 +17,7 @@ keyUsage = critical, keyCertSign
 [program]
 basicConstraints = critical, CA:FALSE
 extendedKeyUsage = serverAuth, clientAuth
-subjectAltName = IP:127.0.0.1, DNS:localhost
+subjectAltName = IP:127.0.0.1, DNS:localhost, DNS:remote.test
 [nameless]
 basicConstraints = critical, CA:FALSE
 [server]
@@ -51,8 +51,8 @@ impl Certificates {
         self.path("authority.crt")
     }
 
-    /// Issues a server or client certificate for 127.0.0.1, replacing any existing certificate with the same
-    /// name. Returns the certificate and key paths.
+    /// Issues a server or client certificate for 127.0.0.1 and `remote.test`, replacing any existing
+    /// certificate with the same name. Returns the certificate and key paths.
     pub fn issue(&self, name: &str) -> [String; 2] {
         self.issue_for(name, "program")
     }

@@ -24,8 +24,8 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{UnbufferedServerConnection, WebPkiClientVerifier};
 use rustls::version::{TLS12, TLS13};
 use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme,
-    SupportedProtocolVersion,
+    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig,
+    SignatureScheme, SupportedProtocolVersion,
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -162,6 +162,23 @@ impl ClientTls {
                 .map_err(|error| identity.rejection_error(&error))?,
         };
         Ok(ClientTls(Arc::new(config)))
+    }
+
+    /// Creates a configuration that rejects every server, for libraries that need one even without TLS.
+    ///
+    /// # Errors
+    /// Fails if the cryptography provider supports none of the [`Versions`].
+    pub fn trusting_nobody() -> Result<ClientTls, Error> {
+        let config = ClientConfig::builder_with_provider(provider())
+            .with_protocol_versions(&Versions::default().0)?
+            .with_root_certificates(RootCertStore::empty())
+            .with_no_client_auth();
+        Ok(ClientTls(Arc::new(config)))
+    }
+
+    /// Returns the rustls configuration, for libraries that open their own connections.
+    pub fn into_config(self) -> ClientConfig {
+        Arc::unwrap_or_clone(self.0)
     }
 
     /// Starts a session on a socket connected to `host`, a name or IP address.

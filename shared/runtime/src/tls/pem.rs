@@ -122,11 +122,14 @@ impl RootCertificates {
         PemFile::read(path).map(RootCertificates)
     }
 
-    /// Loads the system CAs.
+    /// Loads the system CAs. As in OpenSSL, `SSL_CERT_FILE` names a file to use instead.
     ///
     /// # Errors
-    /// Fails if no CA bundle is found in the standard locations.
+    /// Fails if that file cannot be read, or no CA bundle is found in the standard locations.
     pub fn from_system() -> Result<RootCertificates, PemError> {
+        if let Some(file) = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty()) {
+            return RootCertificates::read(Path::new(&file));
+        }
         let [first, other] = SYSTEM_AUTHORITIES.map(Path::new);
         RootCertificates::read(first).or_else(|error| RootCertificates::read(other).map_err(|_| error))
     }
