@@ -53,7 +53,7 @@ fn main() -> ExitCode {
         Ok(settings) => settings,
         Err(bad) => return usage_error(&bad),
     };
-    if let Err(bad) = log::start(&settings.log) {
+    if let Err(bad) = log::start(&settings.log, settings.log_format) {
         return usage_error(&bad);
     }
     // The allocator is built to request huge pages, which work well for a node's keyspace. The service

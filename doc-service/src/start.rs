@@ -106,7 +106,7 @@ pub async fn run_until(
         Some(folder) => tokio::select! {
             biased;
             signal = &mut stop => return stopped_early(signal),
-            node = LocalNode::start(folder, &settings.machine, store.as_ref()) => Some(node?),
+            node = LocalNode::start(folder, &settings.machine, settings.log_format, store.as_ref()) => Some(node?),
         },
         None => None,
     };
@@ -205,7 +205,9 @@ pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Resul
             if let Some(running) = LocalNode::find_running(&data).await? {
                 settings.cluster = running;
             } else {
-                node = Some(LocalNode::start(&data, &settings.machine, store.as_ref()).await?);
+                node = Some(
+                    LocalNode::start(&data, &settings.machine, settings.log_format, store.as_ref()).await?,
+                );
             }
         }
         let service =

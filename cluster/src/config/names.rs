@@ -84,7 +84,6 @@ const NO_TITLE: &str = "the process title is never changed";
 const NO_KEY_PASSWORD: &str = "encrypted key files are not supported; protect the key with file permissions";
 const ONE_ADDRESS: &str = "the same address is announced to clients and nodes; see cluster-announce-ip and \
      cluster-announce-hostname";
-const ONE_LOG_FORMAT: &str = "the server log format is not configurable";
 const PLAIN_TCP: &str = "connections use plain TCP or a Unix socket";
 const OWN_LOG: &str = "the log is stored in appenddirname with its own format and file names";
 const OWN_THREADS: &str = "each thread handles both I/O and commands for its connections";
@@ -217,8 +216,8 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("list-max-listpack-size", Int(-5, I32), "-2", Live, Tuning(FIXED_FORMS)),
     SettingSpec("loading-process-events-interval-bytes", Memory(i64::MAX as u64), "2097152", Live, Tuning("clients are served only after the data is loaded")),
     SettingSpec("locale-collate", Text, "", Live, Tuning("string comparisons do not depend on the locale")),
-    SettingSpec("log-format", OneOf(&["legacy", "logfmt", "json"]), "legacy", Live, Idle(ONE_LOG_FORMAT)),
-    SettingSpec("log-timestamp-format", OneOf(&["legacy", "iso8601", "milliseconds"]), "iso8601", Live, Idle(ONE_LOG_FORMAT)),
+    SettingSpec("log-format", OneOf(&["legacy", "json"]), "legacy", Start, Works),
+    SettingSpec("log-timestamp-format", OneOf(&["legacy", "iso8601", "milliseconds"]), "iso8601", Live, Idle("log timestamps are always in RFC 3339 format")),
     SettingSpec("logfile", Text, "", Start, Works),
     SettingSpec("loglevel", OneOf(&["debug", "verbose", "notice", "warning", "nothing"]), "notice", Live, Works),
     SettingSpec("lookahead", Int(1, I32), "16", Live, Tuning("keys are prefetched in fixed-size batches")),

@@ -195,6 +195,8 @@ pub struct Config {
     pub logfile: String,
     /// Minimum log level: `debug`, `verbose`, `notice`, `warning`, `nothing`.
     pub loglevel: String,
+    /// True if each line of the event log is a JSON object (`log-format json`).
+    pub logs_json: bool,
     /// Path to the PID file, or an empty string to disable it.
     pub pidfile: String,
     /// Dataset size in bytes above which keys are evicted or writes rejected; 0 means no limit.
@@ -395,6 +397,7 @@ impl Config {
             workers: size("io-threads"),
             logfile: owned("logfile"),
             loglevel: owned("loglevel"),
+            logs_json: owned("log-format") == "json",
             pidfile: owned("pidfile"),
             maxmemory: number("maxmemory"),
             maxmemory_policy: EvictionPolicy::from_name(text("maxmemory-policy")),

@@ -1,4 +1,4 @@
-//! Configures the destination and level of the process's event log. This is separate from the append-only
+//! Configures the destination, format and level of the process's event log. This is separate from the append-only
 //! data log.
 
 use std::io;
@@ -10,7 +10,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Registry, reload};
+use tracing_subscriber::{Layer, Registry, reload};
 
 use crate::config::Config;
 
@@ -32,6 +32,11 @@ pub fn start(config: &Config) -> io::Result<()> {
     let format = tracing_subscriber::fmt::layer().with_ansi(false).with_target(false).with_writer(writer);
     // Otherwise the library reports errors to stderr and panics if that fails too, e.g. on a full disk.
     let format = format.log_internal_errors(false);
+    let format = if config.logs_json {
+        format.json().flatten_event(true).with_span_list(false).boxed()
+    } else {
+        format.boxed()
+    };
     if tracing_subscriber::registry().with(filter).with(format).try_init().is_ok() {
         let _first = LEVEL.set(handle);
     }

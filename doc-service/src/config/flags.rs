@@ -9,6 +9,7 @@ use url::Url;
 use super::AuthFlags;
 use super::invitation::machine_name;
 use crate::auth::command::TokenFlags;
+use crate::runtime::log::LogFormat;
 use crate::store::history::store::StoreAddress;
 
 /// The RustiDocs document service.
@@ -54,6 +55,9 @@ pub struct ServerFlags {
     /// One of error, warn, info, debug and trace, or rules such as `info,doc_service::room::save=debug`
     #[arg(long, env = "RUSTIDOCS_LOG", value_name = "LEVELS", default_value = "info")]
     pub log: String,
+    /// The format of the log, also for the node that --data starts
+    #[arg(long, env = "RUSTIDOCS_LOG_FORMAT", value_name = "FORMAT", default_value = "text")]
+    pub log_format: LogFormat,
     /// Flags for authentication.
     #[command(flatten)]
     pub auth: AuthFlags,

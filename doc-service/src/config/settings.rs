@@ -13,6 +13,7 @@ use rustidocs_runtime::time::Duration;
 use super::invitation::Invitation;
 use super::{AuthSettings, EndpointFlags, ServerFlags, StorageFlags};
 use crate::runtime::bad_settings::SettingsError;
+use crate::runtime::log::LogFormat;
 use crate::store::history::store::StoreAddress;
 
 /// Service settings.
@@ -40,6 +41,8 @@ pub struct ServerSettings {
     pub memory: usize,
     /// Log filter, in `tracing` syntax.
     pub log: String,
+    /// The format of log lines.
+    pub log_format: LogFormat,
     /// Token keys and allowed origins.
     pub auth: AuthSettings,
 }
@@ -106,6 +109,7 @@ impl ServerSettings {
             idle_after: parse_duration("--idle-after", &flags.idle_after, IDLE_AFTER)?,
             memory: parse_memory(&flags.memory)?,
             log: flags.log,
+            log_format: flags.log_format,
             auth,
         })
     }

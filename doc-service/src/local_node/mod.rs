@@ -27,6 +27,7 @@ use rustidocs_runtime::task;
 use shared::limits::MACHINE_NODES;
 
 use crate::config::MachineSettings;
+use crate::runtime::log::LogFormat;
 use crate::store::history::store::Store;
 use machine::LocalMachine;
 use settings::NodeSettings;
@@ -87,6 +88,7 @@ impl LocalNode {
     pub async fn start(
         data: &Path,
         flags: &MachineSettings,
+        log_format: LogFormat,
         store: Option<&Store>,
     ) -> Result<LocalNode, LocalNodeError> {
         let failed = file_error(data);
@@ -110,6 +112,9 @@ impl LocalNode {
             }
         };
         arguments.extend(["--port".into(), port.to_string().into(), "--dir".into(), folder.into()]);
+        if log_format == LogFormat::Json {
+            arguments.extend(["--log-format".into(), "json".into()]);
+        }
         let supervisor = Supervisor::start(arguments)
             .map_err(|error| LocalNodeError::File("the node thread".into(), error))?;
         let host = machine.as_ref().map_or("127.0.0.1", |machine| &machine.name);

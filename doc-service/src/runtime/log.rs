@@ -14,12 +14,21 @@ use super::bad_settings::SettingsError;
 /// Rate limit window for [`STRANGER_LOG_LINES_MAX`].
 const PERIOD: Duration = Duration::from_secs(60);
 
+/// The format of log lines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum LogFormat {
+    /// Plain text, for reading in a terminal.
+    Text,
+    /// One JSON object per line, for log collectors.
+    Json,
+}
+
 /// Starts logging with a filter such as `info` or `info,doc_service::room::save=debug`.
 ///
 /// # Errors
 ///
 /// Returns [`SettingsError`] if the filter is malformed, or logging has already started.
-pub fn start(rules: &str) -> Result<(), SettingsError> {
+pub fn start(rules: &str, format: LogFormat) -> Result<(), SettingsError> {
     let bad = |why: String| SettingsError { name: "--log", value: rules.to_owned(), why };
     // The filter would treat any other word as a module name, and log nothing.
     if let Some(word) =
@@ -28,15 +37,17 @@ pub fn start(rules: &str) -> Result<(), SettingsError> {
         return Err(bad(format!("unknown log level {word}: use error, warn, info, debug or trace")));
     }
     let filter = EnvFilter::try_new(rules).map_err(|why| bad(why.to_string()))?;
-    tracing_subscriber::fmt()
+    let subscriber = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(stderr)
         // Otherwise the subscriber reports write errors on standard error, which panics if the log disk is
         // full.
-        .log_internal_errors(false)
-        .with_ansi(stderr().is_terminal())
-        .try_init()
-        .map_err(|why| bad(why.to_string()))
+        .log_internal_errors(false);
+    let started = match format {
+        LogFormat::Text => subscriber.with_ansi(stderr().is_terminal()).try_init(),
+        LogFormat::Json => subscriber.json().flatten_event(true).with_span_list(false).try_init(),
+    };
+    started.map_err(|why| bad(why.to_string()))
 }
 
 /// Logs events that unauthenticated clients can trigger. The number and length of lines are limited, so that

@@ -71,6 +71,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("latency-tracking-info-percentiles", "tests/node/operations/latency.rs"),
     ("lfu-decay-time", "tests/node/operations/settings.rs"),
     ("lfu-log-factor", "tests/node/operations/settings.rs"),
+    ("log-format", "tests/node/operations/settings.rs"),
     ("logfile", "tests/node/operations/settings.rs"),
     ("loglevel", "tests/node/operations/settings.rs"),
     ("masterauth", "tests/node/clustering/proxy.rs"),
@@ -357,6 +358,19 @@ fn notifies_service_manager_when_ready() {
     RawClient::connect(port.parse().unwrap(), false).send(&["SHUTDOWN"]);
     assert_eq!(told(), "STOPPING=1");
     assert!(node.wait().unwrap().success());
+}
+
+#[test]
+fn log_lines_can_be_json() {
+    let folder = TestDir::new("json-log");
+    let options = ["--logfile", "events", "--log-format", "json"];
+    let node = TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
+    let first_line = wait::until_some("the node has logged a line", || {
+        let log = fs::read_to_string(node.dir().join("events")).unwrap();
+        Some(log.split_once('\n')?.0.to_owned())
+    });
+    let event: serde_json::Value = serde_json::from_str(&first_line).unwrap();
+    assert!(["timestamp", "level", "message"].iter().all(|field| event[field].is_string()), "{event}");
 }
 
 #[test]

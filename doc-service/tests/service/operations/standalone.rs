@@ -7,6 +7,7 @@ use std::path::Path;
 use rustidocs_runtime::fs::read_to_string;
 use rustidocs_runtime::testing::{BlockingConnection, Process, Service, TestDir, binary, ports, wait};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
+use serde_json::Value;
 
 use crate::support::http::request;
 use crate::support::ws::Ws;
@@ -75,6 +76,18 @@ async fn failed_node_restarts_once_disk_space_is_freed() {
     assert_ne!(node_pid(&folder, port), first);
     assert!(service.process().unwrap().log().contains("restarting the node"));
     wait::until("the service is healthy again", || request(&service, "GET", "/healthz", None).status == 200);
+}
+
+#[test]
+fn service_and_its_node_log_json() {
+    let folder = TestDir::new("alone");
+    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &["--log-format", "json"]);
+    let (_, log) = service.stop();
+    let events: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
+    assert!(events.iter().all(|event| event["message"].is_string() && event["level"].is_string()), "{log}");
+    // Only the service names the module that logged an event.
+    assert!(events.iter().any(|event| event["target"].is_string()), "{log}");
+    assert!(events.iter().any(|event| event["target"].is_null()), "{log}");
 }
 
 #[test]
