@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use rustidocs_runtime::testing::curl::curl;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, wait};
 use serde_json::Value;
 
@@ -25,7 +26,15 @@ impl Backend {
 
     /// Like [`Backend::new`], for tests that connect to the cluster directly or kill its nodes.
     pub(crate) fn with_nodes(nodes: usize) -> Backend {
-        Backend::start(TestDir::new("desktop"), nodes, &[])
+        Backend::start(TestDir::new("desktop"), Cluster::start_rustidocs(nodes, 0), &[])
+    }
+
+    /// Like [`Backend::new`], with three primaries that each have a replica, and frequent snapshots.
+    pub(crate) fn with_replicas() -> Backend {
+        // With a shorter timeout, a busy machine could cause a failover that the test did not ask for.
+        let options = ["--appendonly", "yes", "--cluster-node-timeout", "5000"];
+        let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
+        Backend::start(TestDir::new("desktop"), cluster, &["--save-every", "200ms"])
     }
 
     /// Like [`Backend::new`], with a service that requires a [link](Backend::link).
@@ -33,11 +42,10 @@ impl Backend {
         let folder = TestDir::new("desktop");
         let secret = folder.path().join(SECRET).display().to_string();
         std::fs::write(&secret, "a secret for the tests of the desktop app").expect("the file is written");
-        Backend::start(folder, 1, &["--secret-file", &secret])
+        Backend::start(folder, Cluster::start_rustidocs(1, 0), &["--secret-file", &secret])
     }
 
-    fn start(folder: TestDir, nodes: usize, options: &[&str]) -> Backend {
-        let cluster = Cluster::start_rustidocs(nodes, 0);
+    fn start(folder: TestDir, cluster: Cluster, options: &[&str]) -> Backend {
         let service = Service::start_on(&cluster.url(), folder.path(), options);
         Backend { service, cluster, folder }
     }

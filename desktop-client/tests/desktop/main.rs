@@ -9,6 +9,7 @@
 //!
 //! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`accessibility`] (the screen
 //!   reader).
+//! - The main story, with three kinds of clients: [`failover`].
 //! - Text documents: [`collaboration`], [`other_editors`].
 //! - Spreadsheets: [`budget`], [`invoice`], [`parity`].
 //! - Managing documents: [`documents`], [`sharing`], [`versions`].
@@ -24,6 +25,7 @@ mod collaboration;
 mod crash_recovery;
 mod desktop;
 mod documents;
+mod failover;
 mod hosting;
 mod invoice;
 mod other_editors;
