@@ -8,6 +8,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use parking_lot::Mutex;
+use rustix::process::geteuid;
 
 use crate::fs::{File, create_dir_all};
 use crate::rng::Rng;
@@ -30,7 +31,8 @@ pub fn free_port() -> u16 {
 
 /// Reserves `count` consecutive ports and returns the first. Used for servers that need more than one port.
 pub fn consecutive_free_ports(count: u16) -> u16 {
-    let folder = std::env::temp_dir().join("rustidocs-test-ports");
+    // One directory per user, because users cannot write to each other's lock files.
+    let folder = std::env::temp_dir().join(format!("rustidocs-test-ports-{}", geteuid().as_raw()));
     create_dir_all(&folder).expect("failed to create the port lock directory");
     let mut rng = Rng::from_system();
     for _ in 0..1_000 {
