@@ -24,7 +24,7 @@ jobs:
         if: ${{ !cancelled() }}
         with:
           name: test-times
-          path: target/nextest/default/junit.xml
+          path: target/nextest/*/junit.xml
   licences:
     runs-on: ubuntu-latest
     steps:

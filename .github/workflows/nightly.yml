@@ -34,6 +34,8 @@ jobs:
     timeout-minutes: 300
     env:
       CARGO_INCREMENTAL: 0
+      # A new seed every night. Running a job again replays it.
+      RUSTIDOCS_SEED: ${{ github.run_id }}
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -48,5 +50,5 @@ jobs:
           name: failure-${{ strategy.job-index }}
           if-no-files-found: ignore
           path: |
-            target/nextest/default/junit.xml
+            target/nextest/*/junit.xml
             */fuzz/artifacts

@@ -1,6 +1,7 @@
 //! Child processes that are terminated when xtask exits.
 
 use std::net::TcpStream;
+use std::num::NonZero;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -21,6 +22,11 @@ const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
 /// Minimum expected process lifetime. An earlier exit indicates a problem.
 const LIVES_AT_LEAST: Duration = Duration::from_secs(5);
+
+/// The number of CPU cores that child processes can use.
+pub(crate) fn cores() -> usize {
+    thread::available_parallelism().map_or(1, NonZero::get)
+}
 
 /// Creates a cargo command without the package environment variables inherited from `cargo xtask`. The build
 /// script of the ring crate depends on these variables, so switching between `cargo xtask` and cargo would

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use crate::child::{Run, command};
 use crate::repository::root;
-use crate::{TaskResult, build, setup};
+use crate::test::nightly_nextest;
+use crate::{TaskResult, setup};
 
 /// Lists of pinned PyPI packages. Each gets its own Python environment in `target/programs`.
 const PYTHONS: [&str; 2] = ["redis-8", "redis-5"];
@@ -13,8 +14,7 @@ const PYTHONS: [&str; 2] = ["redis-8", "redis-5"];
 /// Installs all the software and runs its tests.
 pub(crate) fn test() -> TaskResult {
     install()?;
-    let mut nextest = build::cargo("nextest run --lib --bins --tests");
-    nextest.args(["--ignore-default-filter", "-E", "binary(node) & test(/^programs::/)"]).run()
+    nightly_nextest("binary(node) & test(/^programs::/)")?.run()
 }
 
 /// Installs all the required software except for the npm packages.

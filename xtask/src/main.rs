@@ -9,7 +9,8 @@
 //! - [`book`]: builds the documentation with mdBook.
 //! - [`markdown`]: finds links and headings in the documentation.
 //! - [`build`]: development builds, shared by `run` and `test`.
-//! - [`test`]: runs all tests.
+//! - [`test`]: runs the tests.
+//! - [`seed`]: the seed of randomized tests.
 //! - [`package`]: builds and tests the Debian packages and the archive.
 //! - [`sim`]: runs a deterministic simulation of an entire cluster.
 //! - [`bench`]: measures speed and size against baselines and goals.
@@ -34,6 +35,7 @@ mod redis_suite;
 mod repository;
 mod run;
 mod screenshots;
+mod seed;
 mod setup;
 mod sim;
 mod test;
@@ -48,9 +50,12 @@ cargo xtask COMMAND
 
   run [DOCUMENT]     install dependencies, build, and start a local cluster of three primaries and
                      three replicas, the document service and the desktop app
-  test [-p CRATE] [FILTER]…
-                     install test dependencies, build, and run all tests, or filter by crate or name
-  test --all         run the nightly suite, with more random cases and seeds
+  test               install test dependencies, build, and run the default tier of tests
+  test --system      run all other tests, the models and the simulation; installs LibreOffice and more
+  test [--system] [-p CRATE] [FILTER]…
+                     run the tests of a crate, or those whose names match, from either tier
+  test --all         run both tiers and the nightly suites, with more random cases and a new seed
+                     (to replay a run, set RUSTIDOCS_SEED to the seed that it printed)
   test --doc            run the doctests
   test --s3             part of --all: versions and backups against MinIO, SeaweedFS and Garage
   test --openapi        part of --all: check the API against /openapi.json with schemathesis
@@ -77,7 +82,7 @@ cargo xtask COMMAND
   web                build the web app; `cargo build` then embeds it in the service
   pictures [NAME]…   regenerate the screenshots in docs/pictures, or only the named ones
   book               build the documentation in target/book; requires mdbook
-  setup              install missing dependencies only
+  setup              only install what `run` and the default tier of tests need
 ";
 
 fn main() -> ExitCode {
@@ -97,8 +102,7 @@ fn main() -> ExitCode {
         "po" => translations::update(),
         "web" => web::build(),
         "pictures" => screenshots::take(rest),
-        "setup" => setup::install_system_packages(setup::Purpose::Test)
-            .and_then(|()| setup::install_all_node_packages()),
+        "setup" => setup::install_test_packages(setup::Purpose::DefaultTests),
         "help" | "--help" | "-h" => {
             print!("{USAGE}");
             Ok(())

@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::bench::free_port;
 use crate::child::{Run, Service, command, wait_until};
 use crate::repository::{ensure_dir, profile_dir, root};
-use crate::{TaskResult, build, setup};
+use crate::{TaskResult, build, seed, setup};
 
 const SCHEMATHESIS: &str = "schemathesis==4.32.5";
 
@@ -38,7 +38,8 @@ pub(crate) fn test() -> TaskResult {
     let mut run = Command::new(python.join("bin/schemathesis"));
     run.arg("--config-file").arg(root().join("xtask/schemathesis.toml"));
     run.env("no_proxy", "*").current_dir(&folder);
-    run.args(["run", &format!("http://{address}/openapi.json"), "--header", &header]).run()
+    run.args(["run", &format!("http://{address}/openapi.json"), "--header", &header]);
+    run.args(["--seed", &seed::fresh()?.to_string()]).run()
 }
 
 /// Installs the third-party peers, and runs their tests.

@@ -8,13 +8,27 @@ use crate::child::{Run, cargo_command, command};
 use crate::repository::root;
 use crate::web;
 
-/// Selects which set of packages to install.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// Selects which packages to install. Each purpose includes the ones before it.
+#[derive(Clone, Copy)]
 pub(crate) enum Purpose {
-    /// The packages needed to build and run the project.
+    /// Building and running the project.
     Run,
-    /// The packages needed to build, run and test the project.
-    Test,
+    /// The default tier of tests.
+    DefaultTests,
+    /// The system tier of tests.
+    SystemTests,
+}
+
+impl Purpose {
+    /// Returns the test dependencies for this purpose, given those of the default tier and those that the
+    /// system tier adds.
+    fn select(self, default: &[&'static str], system: &[&'static str]) -> Vec<&'static str> {
+        match self {
+            Purpose::Run => Vec::new(),
+            Purpose::DefaultTests => default.to_vec(),
+            Purpose::SystemTests => [default, system].concat(),
+        }
+    }
 }
 
 /// Packages required to build the workspace.
@@ -31,13 +45,25 @@ const BUILD_PACKAGES: &[&str] = &[
 const RUN_PACKAGES: &[&str] =
     &["adwaita-icon-theme", "fonts-dejavu-core", "librsvg2-common", "redis-tools", "webp-pixbuf-loader"];
 
-/// Packages required by the tests. They provide a display server, accessibility support, tools for
-/// partitioning the network, and third-party software for interoperability tests.
+/// Packages required by the default tier: a display server, accessibility support, a browser, and Redis.
 const TEST_PACKAGES: &[&str] = &[
     "at-spi2-core",
     "chromium-headless-shell",
     "curl",
     "dbus-x11",
+    "openssl",
+    "poppler-utils",
+    "python3",
+    "python3-gi",
+    "python3-redis",
+    "redis-server",
+    "xdotool",
+    "xvfb",
+];
+
+/// Packages that only the system tier requires: tools for partitioning the network and changing the clock,
+/// and third-party software for interoperability tests.
+const SYSTEM_TEST_PACKAGES: &[&str] = &[
     "faketime",
     "gnumeric",
     "imagemagick",
@@ -45,21 +71,19 @@ const TEST_PACKAGES: &[&str] = &[
     "libreoffice-calc",
     "libreoffice-writer",
     "nginx",
-    "openssl",
-    "poppler-utils",
-    "python3",
-    "python3-gi",
     "python3-openpyxl",
     "python3-pandas",
-    "python3-redis",
     "python3-venv",
     "python3-xlsxwriter",
-    "redis-server",
     "x11-utils",
     "xauth",
-    "xdotool",
-    "xvfb",
 ];
+
+/// Directories with the Node.js packages that the default tier requires.
+const NODE_FOLDERS: &[&str] = &["doc-service/tests/node", web::FOLDER];
+
+/// Directories with Node.js packages that only the system tier requires.
+const SYSTEM_NODE_FOLDERS: &[&str] = &["cluster/tests/ioredis", "cluster/tests/programs", "examples/tiptap"];
 
 /// pkg-config names of the desktop app's libraries. Non-Debian systems must provide them.
 const LIBRARIES: &[&str] = &["gtk4", "libadwaita-1", "gtksourceview-5"];
@@ -69,27 +93,25 @@ const ELSEWHERE: &str = "\
   Fedora: sudo dnf install gcc gettext pkgconf gtk4-devel libadwaita-devel gtksourceview5-devel
   Arch:   sudo pacman -S --needed base-devel gtk4 libadwaita gtksourceview5";
 
-/// Executables that the tests need on systems without Debian's packages.
+/// Executables that the default tier needs on systems without Debian's packages.
 const TEST_PROGRAMS: &[&str] = &[
     "Xvfb",
     "chromium",
-    "convert",
     "curl",
     "dbus-daemon",
-    "faketime",
-    "ip",
-    "nginx",
     "node",
     "npm",
     "openssl",
+    "pdftotext",
     "python3",
     "redis-cli",
     "redis-server",
-    "soffice",
-    "ssconvert",
-    "xauth",
     "xdotool",
 ];
+
+/// Executables that only the system tier needs on such systems.
+const SYSTEM_TEST_PROGRAMS: &[&str] =
+    &["convert", "faketime", "ip", "nginx", "soffice", "ssconvert", "xauth"];
 
 /// The test runner and its pinned version.
 const NEXTEST: (&str, &str) = ("cargo-nextest", "0.9.143");
@@ -99,10 +121,8 @@ pub(crate) fn install_system_packages(purpose: Purpose) -> TaskResult {
     if !is_on_path("apt-get") {
         return check_without_apt(purpose);
     }
-    let mut wanted: Vec<&str> = [BUILD_PACKAGES, RUN_PACKAGES].concat();
-    if purpose == Purpose::Test {
-        wanted.extend(TEST_PACKAGES);
-    }
+    let mut wanted = [BUILD_PACKAGES, RUN_PACKAGES].concat();
+    wanted.extend(purpose.select(TEST_PACKAGES, SYSTEM_TEST_PACKAGES));
     // Node.js and npm are needed to build the web app. An installed Node.js that is newer than Debian's is
     // left in place.
     for (program, package) in [("node", "nodejs"), ("npm", "npm")] {
@@ -137,7 +157,7 @@ fn check_without_apt(purpose: Purpose) -> TaskResult {
     if !missing.is_empty() {
         return Err(format!("pkg-config could not find {}. To install:\n{ELSEWHERE}", missing.join(", ")));
     }
-    let needed = if purpose == Purpose::Test { TEST_PROGRAMS } else { &[] };
+    let needed = purpose.select(TEST_PROGRAMS, SYSTEM_TEST_PROGRAMS);
     let missing: Vec<&str> = needed.iter().filter(|program| !is_on_path(program)).copied().collect();
     if missing.is_empty() {
         return Ok(());
@@ -164,15 +184,10 @@ pub(crate) fn install_cargo_tool(name: &str, version: &str) -> Result<PathBuf, S
     Ok(tools.join("bin").join(name))
 }
 
-/// Installs Node.js packages for every test directory with a lockfile.
-pub(crate) fn install_all_node_packages() -> TaskResult {
-    for folder in [
-        "cluster/tests/ioredis",
-        "cluster/tests/programs",
-        "doc-service/tests/node",
-        "examples/tiptap",
-        web::FOLDER,
-    ] {
+/// Installs the system packages and the Node.js packages that a tier of tests needs.
+pub(crate) fn install_test_packages(purpose: Purpose) -> TaskResult {
+    install_system_packages(purpose)?;
+    for folder in purpose.select(NODE_FOLDERS, SYSTEM_NODE_FOLDERS) {
         install_node_packages(&root().join(folder))?;
     }
     Ok(())

@@ -8,19 +8,17 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use crate::TaskResult;
-use crate::child::{Run, cargo_command};
+use crate::child::{Run, cargo_command, cores};
 use crate::repository::root;
+use crate::{TaskResult, seed};
 
-/// Number of seeds run in parallel.
-const AT_ONCE: usize = 2;
 /// Default number of seeds.
-const SEEDS: u64 = 100;
+pub(crate) const SEEDS: u64 = 100;
 /// Number of seeds in a deep run (`cargo xtask test --all`).
-const DEEP_SEEDS: u64 = 1_000;
+pub(crate) const DEEP_SEEDS: u64 = 1_000;
 /// Maximum number of seeds to try when searching for an injected bug.
 const PLANT_SEEDS: u64 = 200;
-/// Number of seeds that `cargo xtask test` runs twice to compare traces.
+/// Number of seeds that `cargo xtask test --system` runs twice to compare traces.
 const META_SEEDS: &str = "2";
 /// Default duration of the real-process test, in minutes.
 const PROCESS_MINUTES: u64 = 2;
@@ -29,18 +27,19 @@ const PROCESS_AWAY_SECONDS: &str = "60";
 /// Number of failed seeds whose results are printed.
 const TOLD_MAX: usize = 5;
 
-/// Runs the simulation for `cargo xtask test`. It uses the lowest-numbered seeds, and runs some of them
-/// twice.
-pub(crate) fn test(deep: bool) -> TaskResult {
-    let seeds = if deep { DEEP_SEEDS } else { SEEDS };
-    sim(&["--seeds".to_owned(), seeds.to_string()])?;
-    sim(&["meta", "--seeds", META_SEEDS].map(str::to_owned))
+/// Runs the simulation for `cargo xtask test`. It uses the `count` seeds that follow the seed of the test
+/// run, and runs some of them twice.
+pub(crate) fn test(count: u64, seed: u64) -> TaskResult {
+    let from = seed.saturating_add(1).to_string();
+    sim(&["--seeds", &count.to_string(), "--from", &from].map(str::to_owned))?;
+    sim(&["meta", "--seeds", META_SEEDS, "--from", &from].map(str::to_owned))
 }
 
 /// Builds the simulation and runs seeds. Accepts `[meta] [--seeds N] [--from S]` plus the `sim run`
 /// arguments.
 pub(crate) fn sim(words: &[String]) -> TaskResult {
-    let (mut seeds, mut from) = (SEEDS, 1);
+    let mut seeds = SEEDS;
+    let mut from = None;
     let (command, words) = match words.split_first() {
         Some((first, others)) if first == "meta" => ("meta", others),
         Some((first, others)) if first == "processes" => return run_process_test(others),
@@ -54,10 +53,14 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
             || value.parse::<u64>().map_err(|_| format!("{word} requires a number, but got '{value}'"));
         match word.as_str() {
             "--seeds" => seeds = number()?,
-            "--from" => from = number()?,
+            "--from" => from = Some(number()?),
             _ => rest.extend([word.clone(), value.clone()]),
         }
     }
+    let from = match from {
+        Some(from) => from,
+        None => seed::fixed()?.saturating_add(1),
+    };
     let program = build()?;
     let began = Instant::now();
     let bad = run_each(&program, from..from.saturating_add(seeds), &rest, report_failure)?;
@@ -76,17 +79,19 @@ fn run_process_test(words: &[String]) -> TaskResult {
     cargo.args(["--", "--nocapture", "--test-threads=1"]).current_dir(root());
     cargo.env("RUSTIDOCS_SECONDS", (PROCESS_MINUTES * 60).to_string());
     cargo.env("RUSTIDOCS_AWAY_SECONDS", PROCESS_AWAY_SECONDS);
+    let mut seed = None;
     for pair in words.chunks(2) {
         let [word, value] = pair else { return Err(format!("{} requires a value", pair[0])) };
         let number: u64 =
             value.parse().map_err(|_| format!("{word} requires a number, but got '{value}'"))?;
         match word.as_str() {
-            "--minutes" => cargo.env("RUSTIDOCS_SECONDS", number.saturating_mul(60).to_string()),
-            "--seconds" => cargo.env("RUSTIDOCS_SECONDS", value),
-            "--seed" => cargo.env("RUSTIDOCS_SEED", value),
+            "--minutes" => _ = cargo.env("RUSTIDOCS_SECONDS", number.saturating_mul(60).to_string()),
+            "--seconds" => _ = cargo.env("RUSTIDOCS_SECONDS", value),
+            "--seed" => seed = Some(number),
             _ => return Err(format!("unknown option for sim processes: {word}")),
-        };
+        }
     }
+    cargo.env(seed::VARIABLE, seed.map_or_else(seed::fresh, Ok)?.to_string());
     // The test starts these binaries from the same profile.
     cargo_command("build --bins --locked").run()?;
     cargo.run()
@@ -100,8 +105,8 @@ fn run_injected_bugs(names: &[String]) -> TaskResult {
     let mut missed = Vec::new();
     for plant in listed.lines().filter(|plant| names.is_empty() || names.iter().any(|name| name == plant)) {
         let rest = ["run", "--plant", plant].map(str::to_owned);
-        let caught = (1..=PLANT_SEEDS).step_by(AT_ONCE).find_map(|from| {
-            let bad = run_each(&program, from..from + AT_ONCE as u64, &rest, |_, _, _, _| {});
+        let caught = (1..=PLANT_SEEDS).step_by(cores()).find_map(|from| {
+            let bad = run_each(&program, from..from + cores() as u64, &rest, |_, _, _, _| {});
             bad.map(|bad| bad.first().copied()).transpose()
         });
         match caught.transpose()? {
@@ -121,8 +126,8 @@ fn build() -> Result<PathBuf, String> {
     Ok(root().join("target/debug/sim"))
 }
 
-/// Runs the simulation for each seed, with up to [`AT_ONCE`] runs in parallel, and returns the seeds that
-/// failed. `tell` is called for the first few failures.
+/// Runs the simulation for each seed, one per CPU core at a time, and returns the seeds that failed.
+/// `tell` is called for the first few failures.
 fn run_each(
     program: &Path,
     seeds: Range<u64>,
@@ -144,7 +149,7 @@ fn run_each(
         Ok(())
     };
     thread::scope(|scope| {
-        let runners = [(); AT_ONCE].map(|()| scope.spawn(runner));
+        let runners: Vec<_> = (0..cores()).map(|_| scope.spawn(runner)).collect();
         runners
             .into_iter()
             .try_for_each(|runner| runner.join().map_err(|_| "a seed runner panicked".to_owned())?)

@@ -136,7 +136,7 @@ impl TimingWheel {
 #[cfg(test)]
 mod tests {
     use rustidocs_runtime::rng::Rng;
-    use rustidocs_runtime::testing::cases;
+    use rustidocs_runtime::testing::test_seeds;
 
     use super::*;
 
@@ -144,7 +144,7 @@ mod tests {
     fn expired_keys_are_reported_within_one_tick() {
         let start = 1_700_000_000_123;
         // Each run covers more time than a level-4 bucket spans.
-        for seed in 0..cases(2, 20) {
+        for seed in test_seeds(2, 20) {
             let mut rng = Rng::from_seed(seed);
             let mut wheel = TimingWheel::new(start);
             let mut now = start;

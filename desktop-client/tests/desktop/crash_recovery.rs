@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{cases, wait};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{cases, test_seed, wait};
 
 use crate::accessibility::AccessibilityTree;
 use crate::backend::Backend;
@@ -41,7 +41,7 @@ struct ObservedWords {
 
 #[test]
 fn edits_are_recovered_after_killing_everything() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut desktop = Desktop::new(Backend::with_nodes(NODES));

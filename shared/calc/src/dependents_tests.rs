@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use proptest::test_runner::RngSeed;
 use rustidocs_runtime::testing::{cases, wait};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
@@ -94,10 +93,7 @@ fn compare(edits: Vec<(usize, Position, String)>) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        rng_seed: cases(RngSeed::Fixed(1), RngSeed::Random),
-        ..ProptestConfig::with_cases(cases(30, 3_000))
-    })]
+    #![proptest_config(ProptestConfig::with_cases(cases(30, 3_000)))]
     #[test]
     fn incremental_values_match_full_recalculation(edits in prop::collection::vec(edit(), 40)) {
         compare(edits);

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::child::Run;
 use crate::repository::root;
-use crate::{TaskResult, setup};
+use crate::{TaskResult, seed, setup};
 
 const CARGO_FUZZ: &str = "0.13.2";
 
@@ -34,12 +34,13 @@ pub(super) fn test(names: &[String]) -> TaskResult {
     if let Some(name) = names.iter().find(|name| targets.iter().all(|(_, target)| target != *name)) {
         return Err(format!("unknown fuzz target: {name}"));
     }
+    let seed = seed::fresh()?;
     let mut failed = Vec::new();
     for (directory, target) in targets.iter().filter(|(_, target)| names.is_empty() || names.contains(target))
     {
         println!("xtask: fuzzing {target} in {directory}/fuzz");
         let mut run = cargo_fuzz(directory, &["run", "--sanitizer", "none", target, "--"]);
-        run.args(OPTIONS);
+        run.args(OPTIONS).arg(format!("-seed={seed}"));
         if run.run().is_err() {
             failed.push(target.as_str());
         }

@@ -2,20 +2,29 @@
 //!
 //! # Layout
 //!
+//! - [`selection`]: the two tiers, and which tests a command line selects.
 //! - [`requirements`]: tests that cannot run on this machine. [`timings`]: the slowest tests.
 //! - [`fuzz`]: the fuzz targets. [`s3`]: the tests against S3 servers.
 
+#[cfg(test)]
+mod environment_test;
 mod fuzz;
 mod requirements;
 mod s3;
+mod selection;
 mod timings;
 
-use std::num::NonZero;
 use std::path::PathBuf;
+use std::process::Command;
 
-use crate::child::{Run, command};
+use selection::{Scope, Selection};
+
+use crate::child::{Run, command, cores};
 use crate::repository::{profile_dir, root};
-use crate::{TaskResult, build, ecosystem, openapi, package, redis_suite, setup, sim, translations, web};
+use crate::setup::Purpose;
+use crate::{
+    TaskResult, build, ecosystem, openapi, package, redis_suite, seed, setup, sim, translations, web,
+};
 
 /// Makes randomized tests run more cases than usual. See [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
@@ -34,79 +43,112 @@ const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
     & test(/::(outage|control|disk|resp_only|health|http|lease|race|\
     permissions|saving|two_services|yjs)::/)";
 
-/// Installs test dependencies, then runs all tests, the model checks, and the first simulation seeds.
-/// Arguments can restrict the run to one crate (`-p NAME`) or to matching tests.
+/// Runs a tier, the tests that match a filter, or one of the nightly suites. Installs what they need first.
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
-    match arguments {
+    let (purpose, suite): (Purpose, fn() -> TaskResult) = match arguments {
         [flag, rest @ ..] if flag == "--package" && has_no_crate_argument(rest) => {
             return package::test(rest);
         }
         [flag, units @ ..] if flag == "--redis-suite" => return redis_suite::test(units),
         [flag, targets @ ..] if flag == "--fuzz" => return fuzz::test(targets),
-        _ => {}
-    }
-    setup::install_system_packages(setup::Purpose::Test)?;
+        [flag] if flag == "--other-servers" => (Purpose::SystemTests, test_against_other_servers),
+        [flag] if flag == "--openapi" => (Purpose::SystemTests, openapi::test),
+        [flag] if flag == "--peers" => (Purpose::SystemTests, openapi::test_peers),
+        [flag] if flag == "--programs" => (Purpose::SystemTests, ecosystem::test),
+        [flag] if flag == "--s3" => (Purpose::SystemTests, s3::test),
+        [flag] if flag == "--doc" => (Purpose::DefaultTests, doctests),
+        _ => return test_selection(&Selection::parse(arguments)?),
+    };
+    prepare(purpose)?;
+    suite()
+}
+
+/// Installs the dependencies, and builds the web app and the translations.
+fn prepare(purpose: Purpose) -> TaskResult {
+    setup::install_test_packages(purpose)?;
     setup::install_nextest()?;
-    setup::install_all_node_packages()?;
     web::build()?;
-    translations::compile(&profile_dir("debug"))?;
-    match arguments {
-        [flag] if flag == "--other-servers" => return test_against_other_servers(),
-        [flag] if flag == "--openapi" => return openapi::test(),
-        [flag] if flag == "--peers" => return openapi::test_peers(),
-        [flag] if flag == "--programs" => return ecosystem::test(),
-        [flag] if flag == "--s3" => return s3::test(),
-        [flag] if flag == "--doc" => return doctests(),
-        _ => {}
+    translations::compile(&profile_dir("debug"))
+}
+
+/// Runs the selected Rust tests and, for a whole tier, the checks that nextest does not run.
+fn test_selection(selection: &Selection) -> TaskResult {
+    let scope = selection.scope;
+    prepare(Purpose::DefaultTests)?;
+    if needs_system_packages(selection)? {
+        setup::install_test_packages(Purpose::SystemTests)?;
     }
-    // Always build all crates, because selecting a subset would make cargo rebuild their dependencies.
-    let mut nextest = build::cargo("nextest run --lib --bins --tests");
-    let mut words = arguments.iter();
-    let (mut deep, mut selected) = (false, Vec::new());
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--all" => deep = true,
-            "-p" | "--package" => {
-                let name = words.next().ok_or_else(|| format!("{word} requires a crate name"))?;
-                selected.push(format!("package({name})"));
-            }
-            "-E" | "--filterset" => selected.push(words.next().ok_or("-E requires a filterset")?.clone()),
-            _ => _ = nextest.arg(word),
+    if scope == Scope::All {
+        ecosystem::install()?;
+    }
+
+    let seed = if scope == Scope::All { seed::fresh()? } else { seed::fixed()? };
+    run_rust_tests(selection, seed)?;
+    if !selection.is_complete() {
+        return Ok(());
+    }
+    match scope {
+        Scope::Default | Scope::Both => web::run("test"),
+        Scope::System => sim::test(sim::SEEDS, seed),
+        Scope::All => {
+            web::run("test")?;
+            sim::test(sim::DEEP_SEEDS, seed)?;
+            doctests()?;
+            openapi::test()?;
+            openapi::test_peers()?;
+            package::test(&[])?;
+            s3::test()?;
+            redis_suite::test(&[])?;
+            fuzz::test(&[])?;
+            test_against_other_servers()
         }
     }
-    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+}
+
+/// Returns true if the selection includes a test of the system tier.
+fn needs_system_packages(selection: &Selection) -> Result<bool, String> {
+    if selection.scope != Scope::Both {
+        return Ok(selection.scope != Scope::Default);
+    }
+    let mut list = build::cargo("nextest list --tests --profile system --message-format oneline");
+    list.args(["-E", &selection.filterset(Scope::System)?]).args(selection.names());
+    Ok(!list.read()?.trim().is_empty())
+}
+
+fn run_rust_tests(selection: &Selection, seed: u64) -> TaskResult {
+    let profile = selection.scope.profile();
+    let mut nextest = nextest_command(profile, seed);
     // `--test-threads` overrides this.
-    nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores).to_string());
-    if deep {
-        ecosystem::install()?;
+    nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores()).to_string());
+    if selection.scope == Scope::All {
         nextest.env(DEEP.0, DEEP.1).args(["--ignore-default-filter", "--features", "failover-model/deep"]);
     }
-    let skips = requirements::tests_to_skip(cores)?;
+
+    let skips = requirements::tests_to_skip(selection.scope)?;
     // nextest takes the union of several filtersets, so the exclusions must be part of a single one.
-    let selected = if selected.is_empty() { "all()".to_owned() } else { selected.join(" | ") };
     let skipped: String = skips.iter().map(|skip| format!(" - {}", skip.tests)).collect();
-    nextest.args(["-E", &format!("({selected}) - test(::compat_){skipped}")]);
-    let outcome = timings::run_and_report(nextest);
+    nextest.args(["-E", &(selection.filterset(selection.scope)? + &skipped)]).args(&selection.arguments);
+
+    let outcome = timings::run_and_report(nextest, profile);
     for skip in skips {
         println!("xtask: SKIPPED {}: {}", skip.tests, skip.reason);
     }
-    outcome?;
-    if arguments.len() > usize::from(deep) {
-        return Ok(());
-    }
-    web::run("test")?;
-    sim::test(deep)?;
-    let parts = [
-        doctests,
-        openapi::test,
-        openapi::test_peers,
-        || package::test(&[]),
-        s3::test,
-        || redis_suite::test(&[]),
-        || fuzz::test(&[]),
-        test_against_other_servers,
-    ];
-    parts.iter().filter(|_| deep).try_for_each(|test| test())
+    outcome
+}
+
+/// Creates the command that runs the tests of a nextest profile.
+fn nextest_command(profile: &str, seed: u64) -> Command {
+    // Always build all crates, because selecting a subset would make cargo rebuild their dependencies.
+    let mut nextest = build::cargo("nextest run --tests");
+    nextest.args(["--profile", profile]).env(seed::VARIABLE, seed.to_string());
+    nextest
+}
+
+/// Creates the command for a nightly suite, which runs the tests that match a filterset with a new seed.
+pub(crate) fn nightly_nextest(filterset: &str) -> Result<Command, String> {
+    let mut nextest = nextest_command(Scope::All.profile(), seed::fresh()?);
+    nextest.args(["--ignore-default-filter", "-E", filterset]);
+    Ok(nextest)
 }
 
 /// Returns true if no crate name follows the flag. This distinguishes our `--package` from cargo's
@@ -126,8 +168,7 @@ fn test_against_other_servers() -> TaskResult {
         let program = install_from_conda_forge(server, version)?.join(server);
         println!("xtask: testing the service against {server} {version}");
         let excluded = if server == "valkey-server" { "none()" } else { "test(::compat_valkey_)" };
-        let mut nextest = build::cargo("nextest run --tests --ignore-default-filter");
-        nextest.args(["-E", &format!("({ON_OTHER_SERVERS}) - {excluded}")]);
+        let mut nextest = nightly_nextest(&format!("({ON_OTHER_SERVERS}) - {excluded}"))?;
         nextest.env("RUSTIDOCS_OTHER_SERVER", program).run()?;
     }
     Ok(())

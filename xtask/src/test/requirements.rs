@@ -3,7 +3,9 @@
 
 use std::process::Command;
 
+use super::selection::Scope;
 use crate::TaskResult;
+use crate::child::cores;
 use crate::repository::root;
 
 /// Tests that use `rustidocs_runtime::testing::machines::run_isolated`.
@@ -20,13 +22,16 @@ pub(super) struct Skip {
 }
 
 /// Returns the tests to skip. In CI, skipping a test is an error.
-pub(super) fn tests_to_skip(cpus: usize) -> Result<Vec<Skip>, String> {
+pub(super) fn tests_to_skip(scope: Scope) -> Result<Vec<Skip>, String> {
     let mut skips = Vec::new();
-    if let Err(error) = probe_namespaces() {
+    // The default tier does not use namespaces.
+    if scope != Scope::Default
+        && let Err(error) = probe_namespaces()
+    {
         let reason = format!("cannot create network namespaces ({error})");
         skips.push(Skip { tests: NEED_NAMESPACES, reason });
     }
-    if cpus < 2 {
+    if cores() < 2 {
         skips.push(Skip { tests: NEED_TWO_CPUS, reason: "only one CPU is available".to_owned() });
     }
     match skips.first() {

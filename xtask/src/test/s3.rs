@@ -4,11 +4,11 @@
 use std::path::Path;
 use std::process::Command;
 
-use super::install_from_conda_forge;
+use super::{install_from_conda_forge, nightly_nextest};
+use crate::TaskResult;
 use crate::bench::free_port;
 use crate::child::{Run, Service};
 use crate::repository::{ensure_dir, root};
-use crate::{TaskResult, build};
 
 /// Starts a server with an empty bucket, given its binary directory, data directory and S3 port.
 type Start = fn(&Path, &str, u16) -> Result<Service, String>;
@@ -38,8 +38,7 @@ pub(super) fn test() -> TaskResult {
         println!("xtask: testing the service against {package} {version}");
         let port = free_port()?;
         let _server = start(&programs, &folder.to_string_lossy(), port)?;
-        let mut nextest = build::cargo("nextest run --lib --bins --tests");
-        nextest.args(["-E", TESTS]);
+        let mut nextest = nightly_nextest(TESTS)?;
         nextest.envs([
             ("AWS_ACCESS_KEY_ID", KEY_ID),
             ("AWS_SECRET_ACCESS_KEY", SECRET),

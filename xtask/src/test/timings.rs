@@ -7,20 +7,19 @@ use crate::TaskResult;
 use crate::child::Run;
 use crate::repository::root;
 
-/// Path of the report. nextest writes it here regardless of `CARGO_TARGET_DIR`.
-const REPORT: &str = "target/nextest/default/junit.xml";
-
 /// Number of tests in the list.
 const LISTED: usize = 20;
 
 /// Runs nextest, then prints the slowest tests.
-pub(super) fn run_and_report(mut nextest: Command) -> TaskResult {
+pub(super) fn run_and_report(mut nextest: Command, profile: &str) -> TaskResult {
+    // nextest writes the report here regardless of `CARGO_TARGET_DIR`.
+    let path = format!("target/nextest/{profile}/junit.xml");
     // If the build fails, the previous report must not be printed.
-    let report = root().join(REPORT);
+    let report = root().join(&path);
     let _ = fs::remove_file(&report);
     let outcome = nextest.run();
     if let Ok(xml) = fs::read_to_string(report) {
-        println!("xtask: slowest tests (all times are in {REPORT})");
+        println!("xtask: slowest tests (all times are in {path})");
         for (seconds, name) in sorted_test_durations(&xml).iter().take(LISTED) {
             println!("{seconds:8.1} s  {name}");
         }

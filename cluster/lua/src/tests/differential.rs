@@ -1,12 +1,11 @@
 //! Runs the same programs here and in redis-server, and compares the results.
 //!
-//! Random programs are generated from `grammar.txt`. Set `LUA_SEED` to replay a failure, and `LUA_PROGRAMS`
-//! to change the number of programs.
+//! Random programs are generated from `grammar.txt`. Set `LUA_PROGRAMS` to change their number.
 
 use std::collections::BTreeMap;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{BlockingConnection, Process, TestDir, binary, cases, ports};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{BlockingConnection, Process, TestDir, binary, cases, ports, test_seed};
 use shared::resp::{Protocol, write};
 
 use super::EchoHost;
@@ -113,8 +112,7 @@ fn replies(interpreter: &mut Interpreter, redis: &mut BlockingConnection, progra
 #[test]
 fn random_programs_match_redis() {
     let setting = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
-    let first = setting("LUA_SEED").unwrap_or_else(random_u64);
-    println!("LUA_SEED={first}");
+    let first = test_seed();
     let directory = TestDir::new("lua-random");
     let (_server, mut redis) = start_redis(&directory);
     let (grammar, mut interpreter) = (Grammar::load(), Interpreter::new(1).unwrap());
@@ -127,7 +125,7 @@ fn random_programs_match_redis() {
         let (seed, mut program) = (first.wrapping_add(index), String::new());
         grammar.expand("Program", 0, &mut Rng::from_seed(seed), &mut program);
         let [ours, theirs] = replies(&mut interpreter, &mut redis, &program);
-        assert_eq!(ours, theirs, "LUA_SEED={seed}\n{program}");
+        assert_eq!(ours, theirs, "RUSTIDOCS_SEED={seed}\n{program}");
     }
 }
 

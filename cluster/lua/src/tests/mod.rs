@@ -168,7 +168,7 @@ fn only_allowlisted_globals_exist() {
 
 #[test]
 fn arbitrary_arguments_never_panic() {
-    let seed = rustidocs_runtime::rng::random_u64();
+    let seed = rustidocs_runtime::testing::test_seed();
     println!("seed {seed}");
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
     let signs = b"\n\n{}[]\":,%-+*.()^$019abcdisfu\\<> \x91\xa1\xc0\xff";

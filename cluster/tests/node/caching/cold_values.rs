@@ -50,7 +50,7 @@ fn cold_values_do_not_change_replies_to_random_commands() {
     const MORE: &str = "TYPE K|LPUSH K x|EXPIRETIME K|DEBUG DIGEST-VALUE K|MOVE K 1|SWAPDB 0 1|PFCOUNT K\
         |SORT list BY k* ALPHA GET k*|RPUSH list 0 1 2|MULTI;GET K;APPEND K x;RENAME K K;EXEC\
         |EVAL return(redis.call('get',KEYS[1])) 1 K|EVAL return(redis.call('append',ARGV[1],'x')) 0 K";
-    let seed = rustidocs_runtime::rng::random_u64();
+    let seed = rustidocs_runtime::testing::test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     // LCS takes too long with large strings.

@@ -21,7 +21,7 @@ pub(super) fn memory_usage(client: &mut RawClient, key: &str) -> usize {
 
 #[test]
 fn compression_does_not_change_replies_to_random_commands() {
-    let seed = rustidocs_runtime::rng::random_u64();
+    let seed = rustidocs_runtime::testing::test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let noise: String = (0..300).map(|_| char::from(b'!' + rng.below(90) as u8)).collect();

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{test_seed, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{OPTIONS, cluster_with_replicas, raw_client, tag_in_shard};
@@ -87,16 +87,10 @@ fn pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], model: &m
     }
 }
 
-fn seed() -> u64 {
-    let seed = Rng::from_system().next_u64();
-    println!("seed {seed}");
-    seed
-}
-
 #[test]
 fn proxied_pipelines_behave_like_a_single_node() {
     let cluster = cluster_with_replicas();
-    let mut rng = Rng::from_seed(seed());
+    let mut rng = Rng::from_seed(test_seed());
     let tags: Vec<String> = (0..9).map(|number| format!("tag{number}")).collect();
     let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw_client).collect();
     let mut model = Model::default();
@@ -143,7 +137,7 @@ fn slot_migration_under_load_is_transparent_to_clients() {
 /// Runs `work` while clients send pipelines through random nodes. Each client has its own keys with these
 /// tags, and every reply must match a model.
 fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) {
-    let seed = seed();
+    let seed = test_seed();
     let pipelines: [AtomicU64; 3] = Default::default();
     let all = || pipelines.each_ref().map(|count| count.load(Ordering::Relaxed));
     let over = AtomicBool::new(false);

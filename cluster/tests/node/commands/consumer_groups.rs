@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary, test_seed, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, info, raw_client, tag_in_shard};
@@ -23,8 +22,7 @@ use crate::support::server::TestServer;
 const STREAMS: [&str; 2] = ["j0", "j1"];
 
 fn seed() -> u64 {
-    let seed = std::env::var("DIFFERENTIAL_SEED").map_or_else(|_| random_u64(), |text| text.parse().unwrap());
-    println!("DIFFERENTIAL_SEED={seed}");
+    let seed = test_seed();
     seed
 }
 

@@ -1,10 +1,9 @@
 //! Tests that numbered databases stay isolated from each other in the log, on replicas, through the proxy and
 //! during slot migration.
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{test_seed, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{raw_client, tag_in_shard};
@@ -158,7 +157,7 @@ fn clients_cannot_access_keys_in_other_databases() {
 
 #[test]
 fn databases_replicate_and_survive_restart() {
-    let (mut server, seed) = (primary(), random_u64());
+    let (mut server, seed) = (primary(), test_seed());
     println!("seed {seed}");
     let replica = replica_of(&server);
     let mut client = server.connect();

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary, test_seed, wait};
 
 use crate::conformance::templates::{Generator, geo, valkey};
 use crate::durability::recovery::kill_and_start;
@@ -138,7 +137,7 @@ fn compat_golden_file_is_up_to_date() {
         client.cmd("FLUSHALL");
         (client, listen(port))
     });
-    let seed = random_u64();
+    let seed = test_seed();
     let (mut generator, mut differences) = (Generator::new(seed, valkey::TEMPLATES), BTreeMap::new());
     for number in 0..6_000 {
         // Valkey and Redis 7.0 return different errors for some mangled commands.
@@ -241,7 +240,7 @@ fn replica_hides_expired_fields_and_deletes_them_after_promotion() {
 
 #[test]
 fn random_commands_are_replicated_and_persisted() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut primary = primary();
     let mut client = primary.connect();

@@ -1,8 +1,8 @@
 //! HyperLogLog cases that are not covered by the small values in the random command tests: growth,
 //! corruption, and the cached estimate.
 
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestDir, TestNode};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed};
 
 use crate::durability::recovery::kill_and_start;
 use crate::replication::{assert_same_data, primary, replica_of, wait_in_sync};
@@ -14,7 +14,7 @@ fn bytes_and_estimates_match_redis_as_value_grows() {
     let folder = TestDir::new("hyperloglogs");
     let (server, other) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let mut clients = [server.connect(), RawClient::connect(other.port(), false)];
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut both = |line: &str| {

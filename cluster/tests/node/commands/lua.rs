@@ -1,9 +1,8 @@
 //! Lua scripts and functions: replies, locking, logged writes, and slow scripts.
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, raw_client, tag_in_shard};
@@ -197,7 +196,7 @@ fn write_pause_blocks_only_scripts_that_may_write() {
 
 #[test]
 fn script_writes_and_functions_are_replicated_and_persisted() {
-    let (mut server, seed) = (primary(), random_u64());
+    let (mut server, seed) = (primary(), test_seed());
     println!("seed {seed}");
     let replica = replica_of(&server);
     let mut client = server.connect();

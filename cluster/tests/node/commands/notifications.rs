@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed, wait};
 
 use crate::conformance::templates::{Generator, collections, geo, strings};
 use crate::replication;
@@ -62,7 +61,7 @@ fn assert_events_match(templates: &'static str, classes: &str) {
     let folder = TestDir::new("notifications");
     let [mut ours, mut redis] = [ServerBinary::Ours, ServerBinary::Redis]
         .map(|program| ObservedServer::start(program, &folder, classes));
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut generator = Generator::new(seed, templates);
     let (mut differences, mut events) = (BTreeMap::new(), 0);

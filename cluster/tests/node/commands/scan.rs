@@ -1,6 +1,7 @@
 //! Tests the SCAN guarantee that every key that exists for the entire iteration is returned.
 
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::test_seed;
 use std::collections::BTreeMap;
 
 use crate::support::raw::RawClient;
@@ -28,7 +29,7 @@ fn scan_all(client: &mut RawClient, more: &[&str], mut between: impl FnMut()) ->
 fn scan_returns_every_existing_key_despite_inserts_and_deletes() {
     let server = TestServer::start(&[]);
     let (mut client, mut other) = (server.connect(), server.connect());
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     // Some slots have many keys, so their tables grow and shrink during the scan.

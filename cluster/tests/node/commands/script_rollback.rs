@@ -1,7 +1,6 @@
 //! Scripts that the node aborts or restarts leave nothing behind.
 
-use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{test_seed, wait};
 
 use super::lua::{CALL_EACH, assert_starts_with, eval, eval_commands};
 use crate::conformance::templates::{Generator, collections, geo, groups, sorting, strings, valkey};
@@ -60,7 +59,7 @@ fn state(client: &mut RawClient) -> Vec<(String, Vec<RawFrame>)> {
 
 #[test]
 fn aborted_script_leaves_data_and_log_unchanged() {
-    let (server, seed) = (primary(), random_u64());
+    let (server, seed) = (primary(), test_seed());
     println!("seed {seed}");
     let (replica, mut client) = (replica_of(&server), server.connect());
     let aborted = format!("{CALL_EACH} {EXHAUST_MEMORY}");

@@ -1,14 +1,13 @@
 //! Differential test: random commands must produce the same replies and the same stored values on our node as
 //! on redis-server 7.0.
 //!
-//! The test prints its seed; set `DIFFERENTIAL_SEED` to replay a run. `DIFFERENTIAL_COMMANDS` sets the number
-//! of commands. Set `DIFFERENTIAL_KEY` to print the commands that access a given key.
+//! `DIFFERENTIAL_COMMANDS` sets the number of commands. Set `DIFFERENTIAL_KEY` to print the commands that
+//! access a given key.
 
 use crate::conformance::templates::{Generator, collections, geo, sorting, strings};
 use crate::support::raw::{RawClient, RawFrame};
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed};
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
@@ -271,9 +270,8 @@ fn pair(folder: &TestDir, resp3: bool) -> (TestNode, TestNode, ClientPair) {
 fn run(suite: &Suite, resp3: bool) {
     let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, resp3);
-    let seed = env_number("DIFFERENTIAL_SEED").unwrap_or_else(random_u64);
+    let seed = test_seed();
     let commands = env_number("DIFFERENTIAL_COMMANDS").map_or(COMMANDS, |count| count as usize);
-    println!("DIFFERENTIAL_SEED={seed}");
     let traced = std::env::var("DIFFERENTIAL_KEY").unwrap_or_default();
     let mut generator = Generator::new(seed, suite.templates);
     let keys = (suite.keys)();
@@ -296,7 +294,7 @@ fn run(suite: &Suite, resp3: bool) {
         }
     }
     let told: Vec<String> = differences.into_values().collect();
-    assert!(told.is_empty(), "DIFFERENTIAL_SEED={seed}\n{}", told.join("\n"));
+    assert!(told.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", told.join("\n"));
 }
 
 #[test]
@@ -311,10 +309,12 @@ fn random_collection_commands_match_redis_in_resp3() {
 
 #[test]
 fn random_geo_commands_match_redis() {
-    let resp3 =
-        env_number("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
-    println!("DIFFERENTIAL_RESP={}", 2 + u8::from(resp3));
-    run(&GEO, resp3);
+    run(&GEO, false);
+}
+
+#[test]
+fn random_geo_commands_match_redis_in_resp3() {
+    run(&GEO, true);
 }
 
 #[test]

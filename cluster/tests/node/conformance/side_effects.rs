@@ -2,13 +2,13 @@
 //! their keys, and updating access times.
 //!
 //! Before each command runs, its keys are either deleted or recreated with an old access time. Set
-//! `DIFFERENTIAL_SEED` to reproduce a run.
+//! `RUSTIDOCS_SEED` to reproduce a run.
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::support::raw::{RawClient, RawFrame};
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed};
 use rustidocs_runtime::time::now_ms;
 use std::collections::BTreeMap;
 
@@ -100,8 +100,7 @@ fn run(templates: &'static str) {
     let folder = TestDir::new("side-effects");
     let [mut ours, mut redis] =
         [ServerBinary::Ours, ServerBinary::Redis].map(|program| Fixture::start(program, &folder));
-    let seed = std::env::var("DIFFERENTIAL_SEED").map_or_else(|_| random_u64(), |text| text.parse().unwrap());
-    println!("DIFFERENTIAL_SEED={seed}");
+    let seed = test_seed();
     let (mut generator, mut rng) = (Generator::new(seed, templates), Rng::from_seed(seed));
     let names: Vec<String> = ours.dumps.keys().cloned().collect();
     let mut differences = BTreeMap::new();
@@ -126,7 +125,7 @@ fn run(templates: &'static str) {
         }
     }
     let told: Vec<String> = differences.into_values().collect();
-    assert!(told.is_empty(), "DIFFERENTIAL_SEED={seed}\n{}", told.join("\n"));
+    assert!(told.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", told.join("\n"));
 }
 
 #[test]

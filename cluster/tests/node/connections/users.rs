@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, cases, wait};
+use rustidocs_runtime::testing::{TestDir, cases, test_seed, wait};
 
 use crate::clustering::proxy::{OPTIONS, raw_client, tag_in_shard};
 use crate::conformance::scripts::assert_matches_redis;
@@ -112,7 +112,7 @@ const REQUESTS: &str = "GET _|SET _ v|SET _ v GET|STRLEN _|MGET _ _|COPY _ _|REN
 
 #[test]
 fn permissions_of_randomly_generated_users_match_redis() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut pick = |list: &'static str| {
@@ -134,7 +134,7 @@ fn permissions_of_randomly_generated_users_match_redis() {
 
 #[test]
 fn user_with_arbitrary_rules_round_trips() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let more = "+select|0 +select|1 -select +@connection +client -client|id +client|id %RW~* %R~* %W~* >p <p nopass \
         db=3,1 resetdbs alldbs reset on &* ( ) \t ~ & % + - \0";

@@ -1,12 +1,13 @@
 //! Tests that multi-slot writes in standalone mode log only the changed data and are atomic on disk and on
 //! replicas.
 
+use std::cell::RefCell;
 use std::fs::{self, OpenOptions};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{test_seed, wait};
 use shared::slot::Slot;
 
 use crate::conformance::templates::{Generator, collections, strings};
@@ -27,6 +28,11 @@ fn send_all(client: &mut RawClient, lines: &str) {
     }
 }
 
+thread_local! {
+    /// Varies the transfers from one call to the next.
+    static RNG: RefCell<Rng> = RefCell::new(Rng::from_seed(test_seed()));
+}
+
 fn transfer(client: &mut RawClient, count: usize) {
     let one = |number: usize| {
         let (from, to) = (ACCOUNTS[number % 4], ACCOUNTS[(number + 1 + number / 4 % 3) % 4]);
@@ -37,7 +43,7 @@ fn transfer(client: &mut RawClient, count: usize) {
             vec!["EXEC"],
         ]
     };
-    let first = random_u64() as usize % 1_000;
+    let first = RNG.with_borrow_mut(|rng| rng.below(1_000)) as usize;
     client.call_all(&(first..first + count).flat_map(one).collect::<Vec<_>>());
 }
 
@@ -92,7 +98,7 @@ fn only_the_changed_data_is_logged() {
 
 #[test]
 fn random_transactions_are_replicated_and_persisted() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut server = primary();
     let replica = replica_of(&server);

@@ -1,7 +1,6 @@
 //! Tests data recovery after a node is killed, and the errors reported for corrupt files.
 
-use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::{Process, binary, wait};
+use rustidocs_runtime::testing::{Process, binary, test_seed, wait};
 use shared::slot::Slot;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,8 +32,7 @@ pub(crate) fn kill_and_start(server: &mut TestServer) -> RawClient {
 #[test]
 fn all_writes_survive_a_crash_and_log_rewrite() {
     let mut server = start();
-    let seed = std::env::var("RECOVERY_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
-    println!("RECOVERY_SEED={seed}");
+    let seed = test_seed();
     let mut client = server.connect();
     for (round, templates) in
         [strings::TEMPLATES, collections::TEMPLATES, strings::TEMPLATES].into_iter().enumerate()
@@ -67,7 +65,7 @@ fn all_writes_survive_a_crash_and_log_rewrite() {
         client = kill_and_start(&mut server);
         let after = contents(&mut client);
         for (key, value) in &before {
-            assert_eq!(after.get(key), Some(value), "RECOVERY_SEED={seed} {}", key.escape_ascii());
+            assert_eq!(after.get(key), Some(value), "RUSTIDOCS_SEED={seed} {}", key.escape_ascii());
         }
         assert_eq!(after.len(), before.len());
     }

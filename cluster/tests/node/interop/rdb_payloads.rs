@@ -1,8 +1,8 @@
 //! DUMP, RESTORE and MIGRATE between a node and Redis or Valkey.
 
 use crc::{CRC_64_REDIS, Crc};
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestDir, TestNode};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed};
 
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
@@ -195,7 +195,7 @@ fn mutated_payloads_either_round_trip_or_are_rejected() {
         keys.iter().map(|key| theirs.call(&[b"DUMP", &key.text[..]]).text).filter(|it| it.len() < 800);
     let bodies = dumps.map(|dump| dump[..dump.len() - 10].to_vec());
     let bodies: Vec<_> = bodies.chain(rows(FORMS).map(|(_, body, _)| body)).collect();
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let (mut rng, mut accepted) = (Rng::from_seed(seed), 0);
     let mut below = |bound: usize| rng.below(bound as u64) as usize;

@@ -2,8 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::{TestDir, TestNode, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed, wait};
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::replication::{assert_same_data, primary, replica_of};
@@ -47,7 +46,7 @@ fn is_safe_for_workload(words: &[Vec<u8>]) -> bool {
 /// With `cargo xtask test --other-servers`, this test uses Valkey and then Redis 8 as the primary.
 #[test]
 fn node_replicates_from_redis_and_takes_over_under_load() {
-    let (folder, seed) = (TestDir::new("following"), random_u64());
+    let (folder, seed) = (TestDir::new("following"), test_seed());
     println!("seed {seed}");
     let ((redis, mut theirs), mut server) =
         (start_source(&folder, &["--repl-backlog-size", "64mb"]), primary());

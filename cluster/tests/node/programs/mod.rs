@@ -1,8 +1,8 @@
 //! Tests with unmodified software from the Redis ecosystem. Each program runs a small but realistic workload
 //! from `tests/programs`.
 //!
-//! Three of the tests run by default. `cargo xtask test --programs` installs the remaining programs and runs
-//! all tests. If `RUSTIDOCS_OTHER_SERVER` is set, the same jobs run on that server.
+//! Three of the tests are in the system tier. `cargo xtask test --programs` installs the remaining programs
+//! and runs all tests. If `RUSTIDOCS_OTHER_SERVER` is set, the same jobs run on that server.
 //!
 //! # Layout
 //!

@@ -6,8 +6,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{test_seed, wait};
 use shared::limits::SLOTS;
 use shared::slot::Slot;
 
@@ -169,7 +168,7 @@ fn digest_comparison_can_be_enabled_at_runtime() {
 
 #[test]
 fn digest_comparison_has_no_false_positives_under_mixed_load() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let primary =
         primary(&["--maxmemory", "1mb", "--maxmemory-policy", "allkeys-lru", "--repl-timeout", "5"]);

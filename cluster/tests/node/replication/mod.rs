@@ -11,9 +11,8 @@ use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestDir, TestNode, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, test_seed, wait};
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::support::contents::contents;
@@ -74,7 +73,7 @@ pub(crate) fn ranges_received(replica: &TestServer) -> u64 {
 
 #[test]
 fn replica_receives_and_persists_all_writes() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let primary = primary();
     random_commands(&primary, seed);

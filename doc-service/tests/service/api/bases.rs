@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::Cluster;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{Cluster, test_seed};
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
@@ -68,7 +68,7 @@ async fn write_without_a_base_replaces_the_text_and_keeps_a_version() {
 /// several rounds old, while the user types on the last line.
 #[tokio::test]
 async fn slow_clients_and_typing_users_never_invent_or_lose_a_word() {
-    let (stage, seed) = (setup(), random_u64());
+    let (stage, seed) = (setup(), test_seed());
     println!("seed {seed}");
     let (other, mut rng) = (start_service_on(&stage.cluster, &[]), Rng::from_seed(seed));
     let mut pick = |count: usize| rng.below(count as u64) as usize;

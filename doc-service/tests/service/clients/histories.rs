@@ -5,7 +5,7 @@
 
 use rustidocs_document::text::contents::Contents;
 use rustidocs_document::{ApplyOutcome, Document, DocumentKind, text};
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::test_seeds;
 use serde_json::{Value, json};
 
 use crate::support::yjs::Yjs;
@@ -23,9 +23,9 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-fn check_histories(version: &str, first_seed: u64) {
+fn check_histories(version: &str, seed_offset: u64) {
     let mut yjs = Yjs::run(&["histories.mjs", version]);
-    for seed in first_seed..first_seed + cases(HISTORIES.0, HISTORIES.1) {
+    for seed in test_seeds(HISTORIES.0, HISTORIES.1).map(|seed| seed + seed_offset) {
         let context = format!("{version}, seed {seed}");
         let history = yjs.call("make", json!({ "seed": seed, "steps": STEPS }));
         let mut waiting: Vec<Vec<u8>> = history["updates"].as_array().unwrap().iter().map(bytes).collect();

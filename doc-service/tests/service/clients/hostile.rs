@@ -239,7 +239,7 @@ async fn throttles_fast_sender_without_losing_edits() {
 async fn survives_100k_mutated_updates_on_the_channel() {
     let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    let seed = rustidocs_runtime::rng::random_u64();
+    let seed = rustidocs_runtime::testing::test_seed();
     println!("seed {seed}");
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
     let mut wire = connect_to_owner(&stage.cluster, "notes");

@@ -53,7 +53,10 @@ fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
     command.args([SECONDS_MAX, program]).args(arguments).current_dir(folder);
     let output = command.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{program} failed (install it with cargo xtask setup): {printed}");
+    assert!(
+        output.status.success(),
+        "{program} failed (install it with cargo xtask test --system): {printed}"
+    );
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
@@ -112,7 +115,7 @@ fn vault_that_is_imported_twice_links_to_its_own_notes() {
 }
 
 #[test]
-fn values_round_trip_through_other_applications() {
+fn values_round_trip_with_libreoffice_and_other_applications() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("files"));
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     npm::install(&tests.join("node"));
@@ -163,7 +166,7 @@ fn values_round_trip_through_other_applications() {
 }
 
 #[test]
-fn array_formula_ranges_match_libreoffice() {
+fn array_formulas_have_the_same_ranges_in_libreoffice() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("arrays"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
     run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
@@ -183,7 +186,7 @@ fn array_formula_ranges_match_libreoffice() {
 }
 
 #[test]
-fn export_preserves_features_or_warns_when_they_are_dropped() {
+fn export_preserves_features_in_libreoffice_or_warns_when_they_are_dropped() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
     let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());

@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{self, JoinHandle};
 
 use rustidocs_document::TextDocument;
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{Cluster, Service, cases, wait};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{Cluster, Service, cases, test_seed, wait};
 use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::protocol::{Message, StateVector};
 
@@ -33,7 +33,7 @@ const DOCUMENT: &str = "minutes";
 
 #[test]
 fn saved_edits_are_not_lost_when_all_processes_are_killed() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::start_rustidocs(3, 0);

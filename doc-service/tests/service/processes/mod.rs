@@ -21,9 +21,9 @@ use std::sync::Arc;
 use std::thread;
 
 use rustidocs_runtime::client::{Address, Client, ClientConfig};
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::task;
-use rustidocs_runtime::testing::{Cluster, Service, cases, wait};
+use rustidocs_runtime::testing::{Cluster, Service, cases, test_seed, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::support::http;
@@ -123,7 +123,7 @@ impl Fault {
 
 #[test]
 fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
-    let seed = env_or("RUSTIDOCS_SEED", random_u64());
+    let seed = test_seed();
     let seconds = env_or("RUSTIDOCS_SECONDS", cases(SECONDS.0, SECONDS.1));
     let away = Duration::from_secs(env_or("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));
     println!("seed {seed}; again: cargo xtask sim processes --seed {seed} --seconds {seconds}");

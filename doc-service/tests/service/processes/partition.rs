@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::thread;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::machines::{MultiHostCluster, run_isolated};
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{test_seed, wait};
 
 use super::check_clients;
 use super::oracle::{DOCUMENTS, Oracle};
@@ -24,7 +24,7 @@ const SAVED: usize = 50;
 fn edits_merge_after_partition_heals() {
     run_isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
-        let seed = random_u64();
+        let seed = test_seed();
         println!("seed {seed}");
         let mut rng = Rng::from_seed(seed);
         let services = [ALONE, OTHER].map(|machine| spread.start_service(machine));

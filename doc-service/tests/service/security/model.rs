@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{Cluster, cases, wait};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{Cluster, cases, test_seed, wait};
 use serde_json::{Value, json};
 
 use crate::support::team::{TestUser, start_fixture};
@@ -55,7 +55,7 @@ fn can_read(user: &TestUser, id: &str) -> bool {
 
 #[test]
 fn nobody_can_read_more_than_was_intended() {
-    let seed = std::env::var("RUSTIDOCS_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
+    let seed = test_seed();
     println!("seed {seed}");
     let (mut rng, (mut stage, root)) = (Rng::from_seed(seed), start_fixture(&[]));
     let mut pick = |count: usize| rng.below(count as u64) as usize;

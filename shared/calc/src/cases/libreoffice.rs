@@ -6,8 +6,8 @@
 
 use std::fmt::Write as _;
 
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestDir, office};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{TestDir, office, test_seed};
 use rustidocs_sheet::{CellInput, InputContext};
 
 use super::everyday::FormulaGenerator;
@@ -21,7 +21,7 @@ const FIRST_ROW: usize = 101;
 
 #[test]
 fn common_formulas_match_libreoffice() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut everyday = FormulaGenerator { rng: Rng::from_seed(seed) };
     let mut formulas: Vec<String> = (0..FORMULAS).map(|_| everyday.formula()).collect();

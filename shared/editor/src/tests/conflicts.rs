@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::RngExt;
 use proptest::test_runner::{RngAlgorithm, TestRng};
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::test_seeds;
 use rustidocs_sheet::conflict::{CONFLICTS_LISTED_MAX, Conflict, DeletedPart};
 
 use super::*;
@@ -266,7 +266,7 @@ fn values_are_never_silently_lost() {
         Fixture::with_rows(&String::from_iter((0..ROWS).map(|row| format!("a{row}\tb{row}\tc{row}\n"))));
     first.run(json!({"do": "add_sheet"})).unwrap();
     let on_screen = |user: &Fixture| &user.visible_values() | &user.lost_values();
-    for seed in 0..cases(150u64, 10_000) {
+    for seed in test_seeds(150, 10_000) {
         let mut random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4));
         let mut users =
             [(10, "Ana"), (11, "Ben"), (12, "Eve")].map(|(client, name)| first.fork(client, name));

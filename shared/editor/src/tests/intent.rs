@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::{cases, test_seed};
 
 use super::*;
 use crate::oracle::{self, ListEditor, PriceListKind, STRUCTURAL, USERS};
@@ -98,8 +98,9 @@ impl Drop for Round {
 
 fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
     // A long run reports several failing seeds, not only the first.
-    let results =
-        pairs.zip(seeded_rounds(0)).map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
+    let results = pairs
+        .zip(seeded_rounds(test_seed()))
+        .map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
     assert_eq!(results.filter(Result::is_err).take(10).count(), 0, "some rounds failed");
 }
 
@@ -130,7 +131,7 @@ fn bulk_commands_preserve_concurrent_structural_edits() {
 
 #[test]
 fn offline_edits_by_three_users_preserve_records_and_totals() {
-    for mut round in seeded_rounds(0).take(cases(20, 10_000)) {
+    for mut round in seeded_rounds(test_seed()).take(cases(20, 10_000)) {
         round.is_conflict_free = false;
         for _ in 0..2 {
             for _ in 0..8 {

@@ -48,7 +48,7 @@ fn xlsx() -> Result<Vec<u8>, XlsxError> {
 }
 
 #[test]
-fn ods_import_matches_xlsx_import() {
+fn ods_saved_in_libreoffice_matches_xlsx_import() {
     let (folder, xlsx) = (TestDir::new("ods"), xlsx().unwrap());
     std::fs::write(folder.path().join("book.xlsx"), &xlsx).unwrap();
     office::convert("ods", &[&folder.path().join("book.xlsx")], folder.path());

@@ -5,8 +5,8 @@ use rust_xlsxwriter::{
     ConditionalFormatFormula, DataValidation, Format, FormatAlign, FormatBorder, Image, Note, Shape,
     Workbook, Worksheet, XlsxError,
 };
-use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestDir, cases, office};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{TestDir, cases, office, test_seed};
 use rustidocs_sheet::exchange::imported_workbook::ImportedChart;
 
 use crate::formatting_tests::rendered;
@@ -104,7 +104,7 @@ fn to_xls(xlsx: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn corrupted_records_never_cause_a_panic() {
+fn corrupted_xls_saved_in_libreoffice_never_causes_a_panic() {
     let xls = to_xls(&xlsx().unwrap());
     let stream = super::workbook_stream(&xls, xls.len()).unwrap();
     assert!(crate::read_xls_records(&stream));
@@ -114,7 +114,7 @@ fn corrupted_records_never_cause_a_panic() {
         bodies.extend((length > 0).then_some((start + 4, length)));
         start += 4 + length;
     }
-    let seed = cases(1, random_u64());
+    let seed = test_seed();
     println!("seed {seed}");
     let (mut rng, mut accepted) = (Rng::from_seed(seed), 0);
     for _ in 0..cases(100, 3_000) {
@@ -130,7 +130,7 @@ fn corrupted_records_never_cause_a_panic() {
 }
 
 #[test]
-fn xls_formulas_and_formatting_match_xlsx() {
+fn xls_saved_in_libreoffice_matches_xlsx_formulas_and_formatting() {
     let xlsx = xlsx().unwrap();
     let xls = to_xls(&xlsx);
     let [(new, _), (old, losses)] = [&xlsx, &xls].map(|file| document(file));

@@ -2,7 +2,7 @@
 
 use pulldown_cmark::{Alignment, Event, Tag, TagEnd};
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::test_seeds;
 
 use super::run_in_web_app;
 use crate::parse;
@@ -88,11 +88,12 @@ fn dialect_handles_line_breaks_urls_and_tildes() {
 
 #[test]
 fn both_parsers_agree_on_generated_documents() {
-    let sources: Vec<_> = (0..cases(2_000, 50_000)).map(generate_document).collect();
+    let seeds = test_seeds(2_000, 50_000);
+    let sources: Vec<_> = seeds.clone().map(generate_document).collect();
     let (web, mut differences) = (run_in_web_app("rendered", sources.clone()), Vec::new());
-    for (seed, source) in sources.iter().enumerate() {
+    for (index, (seed, source)) in seeds.zip(&sources).enumerate() {
         let [rust, web] =
-            [&render_structure(source), web[seed].as_str().unwrap()].map(|it| it.replace([' ', '\n'], ""));
+            [&render_structure(source), web[index].as_str().unwrap()].map(|it| it.replace([' ', '\n'], ""));
         differences
             .extend((rust != web).then(|| format!("seed {seed}: {source:?}\n  rust {rust}\n  web  {web}\n")));
     }

@@ -13,7 +13,7 @@ use pulldown_cmark::{Event, Tag, TagEnd};
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::{Delta, VisibleText};
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::{cases, test_seed, test_seeds};
 
 use super::*;
 
@@ -454,7 +454,9 @@ fn table_commands_keep_cells_aligned() {
 /// Runs `count` rounds of concurrent edits by two users. If `count` is omitted, tests every pair of commands
 /// once per document.
 fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Option<usize>) {
-    let seeds = 0..if count.is_some() { u64::MAX } else { (names.len().pow(2) * documents.len()) as u64 };
+    let first = test_seed();
+    let pairs = (names.len().pow(2) * documents.len()) as u64;
+    let seeds = first..if count.is_some() { u64::MAX } else { first + pairs };
     let rounds: Vec<_> = seeds
         .map(|seed| round(seed, names, documents))
         .filter(|it| it.users.iter().filter(|it| !it.is_empty()).count() > 1)
@@ -500,7 +502,7 @@ fn check_all(rounds: &[Round]) {
 
 #[test]
 fn table_rewritten_by_a_script_is_not_modified() {
-    for seed in 0..cases(500, 20_000) {
+    for seed in test_seeds(500, 20_000) {
         let mut random = Rng::from_seed(seed);
         let mut pick = |count: usize| random.below(count as u64) as usize;
         let mut grid = vec![vec!["name", "size", "note"], vec!["---"; 3]];

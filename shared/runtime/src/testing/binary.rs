@@ -40,5 +40,5 @@ pub fn installed_binary(name: &str) -> PathBuf {
     std::env::split_paths(&path)
         .map(|folder| folder.join(name))
         .find(|file| file.exists())
-        .unwrap_or_else(|| panic!("{name} is not installed: run cargo xtask test to install it"))
+        .unwrap_or_else(|| panic!("{name} is not installed: run cargo xtask test --system to install it"))
 }

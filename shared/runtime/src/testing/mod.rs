@@ -64,3 +64,15 @@ pub use wire::BlockingConnection;
 pub fn cases<T>(daily: T, deep: T) -> T {
     if std::env::var_os("RUSTIDOCS_DEEP").is_some() { deep } else { daily }
 }
+
+/// Returns the seed for a test's random input: `RUSTIDOCS_SEED`, or 0 if it is not set. `cargo xtask test
+/// --all` draws a new seed for each run.
+pub fn test_seed() -> u64 {
+    std::env::var("RUSTIDOCS_SEED").map_or(0, |text| text.parse().expect("RUSTIDOCS_SEED should be a number"))
+}
+
+/// Returns consecutive seeds, starting at [`test_seed`]. Their number is selected as in [`cases`].
+pub fn test_seeds(daily: u64, deep: u64) -> std::ops::Range<u64> {
+    let first = test_seed();
+    first..first + cases(daily, deep)
+}

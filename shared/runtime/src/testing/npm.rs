@@ -18,7 +18,7 @@ pub fn install(folder: &Path) {
         let installed = Command::new("npm").args(["ci", "--silent"]).current_dir(folder).status();
         assert!(
             installed.expect("npm should be installed").success(),
-            "npm ci failed in {}",
+            "npm ci failed in {}: run it there, because tests do not see your npm and proxy settings",
             folder.display()
         );
     }

@@ -59,7 +59,7 @@ fn payloads_of_any_size_round_trip_over_tls() {
     run(async {
         let (mut client, server) = tls_pair(&certificates, issued).await;
         let echoing = tokio::spawn(echo(server));
-        let seed = rustidocs_runtime::rng::random_u64();
+        let seed = rustidocs_runtime::testing::test_seed();
         println!("seed {seed}");
         let mut rng = Rng::from_seed(seed);
         let sent: Vec<u8> = (0..8_000_000).map(|_| rng.next_u64() as u8).collect();

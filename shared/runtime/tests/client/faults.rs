@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use rustidocs_runtime::client::document::{DocumentClient, LogId};
-use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::task;
-use rustidocs_runtime::testing::{Cluster, cases, wait};
+use rustidocs_runtime::testing::{Cluster, cases, test_seed, wait};
 use rustidocs_runtime::time::{self, Duration, Instant, timeout};
 use shared::names::DocumentId;
 use shared::slot::Slot;
@@ -117,7 +117,7 @@ async fn publish_edits(
 
 #[test]
 fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
-    let seed = random_u64();
+    let seed = test_seed();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::start_rustidocs(3, 1);

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use proptest::test_runner::RngSeed;
-use rustidocs_runtime::testing::cases;
+use proptest::test_runner::{RngSeed, TestRunner};
+use rustidocs_runtime::testing::{cases, test_seed};
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::{at, deliver, range, visible_state, visible_workbook_state};
@@ -481,37 +481,38 @@ fn run_steps(steps: Vec<Step>) {
     }
 }
 
-/// The configuration shared by three parallel tests, which together run 120 cases (10,000 in a deep run).
-/// Regular runs use fixed seeds so that regressions show up immediately, while deep runs use random seeds.
-fn config(seed: u64) -> ProptestConfig {
-    ProptestConfig {
-        cases: cases(40, 3_334),
-        max_shrink_iters: 2_000,
-        rng_seed: cases(RngSeed::Fixed(seed), RngSeed::Random),
-        ..ProptestConfig::default()
-    }
+fn config(cases: u32) -> ProptestConfig {
+    ProptestConfig { cases, max_shrink_iters: 2_000, source_file: Some(file!()), ..ProptestConfig::default() }
+}
+
+/// Runs a third of 120 cases (10,000 in a deep run), so that three tests can run in parallel. `proptest!`
+/// would give all three the same seed.
+fn check_convergence(part: u64) {
+    let config = ProptestConfig { rng_seed: RngSeed::Fixed(test_seed() + part), ..config(cases(40, 3_334)) };
+    let outcome = TestRunner::new(config).run(&round(), |steps| {
+        run_steps(steps);
+        Ok(())
+    });
+    outcome.unwrap();
+}
+
+#[test]
+fn four_concurrent_users_converge_1() {
+    check_convergence(1);
+}
+
+#[test]
+fn four_concurrent_users_converge_2() {
+    check_convergence(2);
+}
+
+#[test]
+fn four_concurrent_users_converge_3() {
+    check_convergence(3);
 }
 
 proptest! {
-    #![proptest_config(config(1))]
-    #[test]
-    fn four_concurrent_users_converge_1(steps in round()) { run_steps(steps); }
-}
-
-proptest! {
-    #![proptest_config(config(2))]
-    #[test]
-    fn four_concurrent_users_converge_2(steps in round()) { run_steps(steps); }
-}
-
-proptest! {
-    #![proptest_config(config(3))]
-    #[test]
-    fn four_concurrent_users_converge_3(steps in round()) { run_steps(steps); }
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { cases: cases(20, 1_000), ..config(4) })]
+    #![proptest_config(config(cases(20, 1_000)))]
     #[test]
     fn edits_by_a_single_user_cause_no_conflicts(acts in prop::collection::vec((any::<Index>(), user_action()), 30)) {
         let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());

@@ -126,7 +126,7 @@ fn adding_a_row_during_table_move_creates_a_conflict() {
 #[test]
 fn moves_by_a_single_user_never_conflict() {
     let moves = Vec::from_iter(all_moves());
-    for seed in 0..rustidocs_runtime::testing::cases(40, 2_000) {
+    for seed in rustidocs_runtime::testing::test_seeds(40, 2_000) {
         let (mut all, mut random) = (new_replicas(1), rustidocs_runtime::rng::Rng::from_seed(seed));
         let (axis, mut steps) = (AXES[seed as usize % 2], Vec::new());
         for _ in 0..16 {

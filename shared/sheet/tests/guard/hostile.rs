@@ -3,13 +3,13 @@
 //! update, valid edits must still be accepted, peers with the same updates must converge, and snapshots must
 //! load.
 //!
-//! Seeds are fixed, and the work is split across several tests. A failure reports its seed and step.
+//! The work is split across several tests. A failure reports its seed and step.
 
 use rustidocs_document::guard::*;
 use rustidocs_document::update::wrap::{WrapExceptions, wrap};
 use rustidocs_document::update::{Update, UpdateLimits, UpdateValidationError};
 use rustidocs_document::{DocumentKind, TextDocument, text};
-use rustidocs_runtime::testing::cases;
+use rustidocs_runtime::testing::{cases, test_seed};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument};
 use shared::protocol::lib0::{write_byte_string, write_number};
@@ -329,7 +329,7 @@ fn unguarded_doc(client: u64, base: &[u8]) -> Doc {
 }
 
 fn fuzz_text_document(seed: u64) {
-    let mut rng = Rng(seed);
+    let mut rng = Rng(seed ^ test_seed());
     let real = real_updates(DocumentKind::Text);
     let mut clients = 200;
     let mut step = 0;
@@ -381,7 +381,7 @@ fn fuzz_text_document(seed: u64) {
 }
 
 fn fuzz_spreadsheet(seed: u64) {
-    let mut rng = Rng(seed);
+    let mut rng = Rng(seed ^ test_seed());
     let real = real_updates(DocumentKind::Sheet);
     let mut clients = 200;
     let mut step = 0;
