@@ -21,11 +21,6 @@ use crate::support::server::TestServer;
 /// The streams used by the templates. They are in different slots.
 const STREAMS: [&str; 2] = ["j0", "j1"];
 
-fn seed() -> u64 {
-    let seed = test_seed();
-    seed
-}
-
 /// Removes the named fields and their values from a reply.
 fn without_fields(mut frame: RawFrame, names: &[&str]) -> RawFrame {
     let named = |item: &RawFrame| names.iter().any(|name| item.text == name.as_bytes());
@@ -69,7 +64,7 @@ fn compat_valkey_returns_the_same_replies() {
 fn compare_random_commands(valkey: bool) {
     let mut left_out = vec!["radix-tree-keys", "radix-tree-nodes"];
     left_out.extend(["entries-read", "lag", "inactive", "active-time"].iter().filter(|_| !valkey));
-    let (folder, seed) = (TestDir::new("groups"), seed());
+    let (folder, seed) = (TestDir::new("groups"), test_seed());
     let (server, other) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let (mut generator, mut differences) = (Generator::new(seed, groups::TEMPLATES), BTreeMap::new());
     for round in 0..if valkey { 60 } else { 10 } {
@@ -115,7 +110,7 @@ fn states(server: &TestServer) -> [String; 2] {
 
 #[test]
 fn groups_are_replicated_and_persisted() {
-    let mut generator = Generator::new(seed(), groups::TEMPLATES);
+    let mut generator = Generator::new(test_seed(), groups::TEMPLATES);
     let mut primary = primary();
     let mut write = |server: &TestServer| {
         let mut client = server.connect();
@@ -195,7 +190,7 @@ fn foreign_aof_import_preserves_consumer_groups() {
     let folder = TestDir::new("groups-file");
     let options = "--appendonly yes --aof-use-rdb-preamble no --enable-debug-command yes";
     let other = TestNode::start_redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
-    let (server, mut generator) = (TestServer::start(&[]), Generator::new(seed(), groups::TEMPLATES));
+    let (server, mut generator) = (TestServer::start(&[]), Generator::new(test_seed(), groups::TEMPLATES));
     let (mut ours, mut theirs) = (server.connect(), raw_client(&other));
     let files = String::from_utf8(theirs.call(&["CONFIG", "GET", "dir"]).items.remove(1).text).unwrap();
     for rewrites in [false, true] {
