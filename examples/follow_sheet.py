@@ -13,7 +13,7 @@ from urllib.request import Request, urlopen
 
 def events(server, document, token=None):
     """Yields the events of a document. After a lost connection, it goes on where it has stopped."""
-    address = f"{server}/documents/{quote(document, safe='')}/events"
+    address = f"{server}/api/v1/documents/{quote(document, safe='')}/events"
     headers = {"Authorization": f"Bearer {token}"} if token else {}
     while True:
         try:
@@ -23,7 +23,7 @@ def events(server, document, token=None):
                 if line.startswith(b"data: ") and line.endswith(b"\n"):
                     event = json.loads(line[6:])
                     if event["type"] != "error":
-                        headers["Last-Event-ID"] = event["id"]
+                        headers["Last-Event-ID"] = event["revision"]
                         yield event
         except HTTPError as refusal:
             if refusal.code < 500:

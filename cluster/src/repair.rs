@@ -43,12 +43,13 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
             true => persistence::repair(&store, RepairMode::Cut(slot_of)),
             false => persistence::check(&store).map(|left| RepairReport { left, ..RepairReport::default() }),
         };
-        let RepairReport { notes, left, discarded } = done.map_err(|error| error.to_string())?;
+        let RepairReport { notes, left, discarded, has_lost_writes } =
+            done.map_err(|error| error.to_string())?;
         notes.iter().for_each(|note| println!("{note}"));
         let stale: BTreeSet<_> =
             discarded.iter().flat_map(|(slot, effect)| describe_keys(*slot, effect)).collect();
         stale.iter().for_each(|key| println!("may be stale: {key}"));
-        if notes.iter().any(|note| note.contains("Lost: ")) {
+        if has_lost_writes {
             println!(
                 "The lost writes may have revoked access. Only administrators can open the documents in these \
                  slots until one of them confirms who has access."

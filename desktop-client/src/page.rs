@@ -58,7 +58,7 @@ pub enum PageOutput {
         can_redo: bool,
     },
     /// The user's personal filters changed. These commands restore them.
-    Filters(Vec<rustidocs_editor::Command>),
+    Filters(Vec<rustidocs_editor::SavedFilter>),
     /// An operation failed. Contains a user-facing error message.
     Notice(String),
     /// The page encountered a fatal error. Contains a user-facing error message.

@@ -53,12 +53,13 @@ async fn main() {
 /// Simulates a user who fills a column and reads everyone else's edits.
 async fn run_user(address: String, person: usize, times: Arc<Timings>, begin: Instant) {
     let socket = TcpStream::connect(&address).await.unwrap();
-    let (mut socket, _) = client_async(format!("ws://{address}/sheets/budget"), socket).await.unwrap();
+    let (mut socket, _) =
+        client_async(format!("ws://{address}/api/v1/documents/budget/view"), socket).await.unwrap();
     let mut n = 0;
     let typed = |n: u64, row: u64, text: &str| {
         let at = [json!(row), json!(person)];
         Message::Text(
-            json!({ "n": n, "do": "type", "sheet": "s0", "at": at, "text": text }).to_string().into(),
+            json!({ "n": n, "do": "type", "sheet": "s0", "cell": at, "text": text }).to_string().into(),
         )
     };
     let look = json!({ "do": "look", "sheet": "s0", "rows": [0, 60], "cols": [0, 26] });

@@ -17,18 +17,16 @@ HEADER = ["Flight", "From", "To", "Departs", "Gate", "Status", "Remark"]
 FILLS = {"Delayed": "#fbd3d3", "Boarding": "#fdeeb3", "In the air": "#cfe5fb", "Landed": "#d5efd9"}
 FIRST_EDITS = [
     {"do": "set_values", "range": "A1", "values": [HEADER], "raw": True},
-    {"do": "bold", "range": "A1:G1"},
-    {"do": "format", "range": "A1:G1", "change": {"fill": "#12304a"}},
-    {"do": "format", "range": "A1:G1", "change": {"color": "#ffffff"}},
+    {"do": "format", "range": "A1:G1", "style": {"bold": True, "fill": "#12304a", "color": "#ffffff"}},
     {"do": "resize", "range": "A1:F1", "axis": "cols", "pixels": 104},
     {"do": "resize", "range": "G1", "axis": "cols", "pixels": 156},
-    *({"do": "add_rule", "range": "F1:F99", "test": "equal", "values": [status], "style": {"g": fill}}
+    *({"do": "add_rule", "range": "F1:F99", "test": "equal", "operands": [status], "style": {"fill": fill}}
       for status, fill in FILLS.items())]
 
 
 def ask(path, body=None, headers={}):
     """Returns the answer of the service, and its ETag."""
-    request = Request(f"{options.service}/documents{path}", body and json.dumps(body).encode(),
+    request = Request(f"{options.service}/api/v1/documents{path}", body and json.dumps(body).encode(),
                       {"Content-Type": "application/json", **headers})
     with urlopen(request, timeout=30) as answer:
         return json.load(answer), answer.headers["ETag"]
@@ -68,7 +66,7 @@ def update_sheet(flights):
             edits.append({"do": "set_values", "range": f"F{number}", "values": [news], "raw": True})
     if edits:
         # The service rejects this if the sheet has changed since the read, as rows may have moved.
-        ask("/flights/edits", edits, {"If-Match": revision})
+        ask("/flights/commands", {"commands": edits}, {"If-Match": revision})
 
 
 class Map(BaseHTTPRequestHandler):

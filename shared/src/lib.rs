@@ -20,12 +20,14 @@
 //! - [`limits`]: named constants for all limits, with their units.
 //! - [`slot`], [`slot_set`], [`epoch`], [`node_id`], [`offset`]: concepts of the Redis Cluster specification.
 //! - [`names`]: a document's key and channel names.
+//! - [`error_code`]: the cause of every failure that a client can see.
 //! - [`messages`]: markers for translatable strings.
 //! - [`resp`]: the protocol between clients and nodes.
 //! - [`protocol`]: the messages on a document channel, which are standard y-protocols messages plus the
 //!   *saved* message.
 
 pub mod epoch;
+pub mod error_code;
 pub mod limits;
 pub mod messages;
 pub mod names;

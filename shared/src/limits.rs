@@ -288,7 +288,7 @@ pub const HTTP_BODY_BYTES_MAX: usize = 64 * 1024;
 /// Maximum workspace name length, in bytes.
 pub const WORKSPACE_BYTES_MAX: usize = 200;
 
-/// Maximum number of documents per list response.
+/// Maximum number of documents whose metadata is read at once.
 pub const DOCUMENTS_LISTED_MAX: usize = 1_000;
 
 /// Maximum token size, in bytes. Proxies accept about 8 KiB of headers.
@@ -419,9 +419,6 @@ pub const BATCH_REPLY_BYTES_MAX: usize = 1024 * 1024;
 /// Maximum nesting depth for shared types and for the plain values they contain. A nested list in an editor
 /// uses two or three levels. A recursive reader needs about 2 KiB of stack per level.
 pub const UPDATE_NESTING_MAX: usize = 256;
-
-/// Maximum number of entries in the list of a document's additional root types.
-pub const ROOTS_LISTED_MAX: usize = 100;
 
 /// Maximum length of a name in the list of additional root types, in characters.
 pub const ROOT_NAME_CHARS_MAX: usize = 40;

@@ -30,6 +30,12 @@ pub fn workspace_key(workspace: &str) -> String {
     format!("docs:{{{workspace}}}")
 }
 
+/// Returns the key for the sorted set of a workspace's documents whose metadata has changed. Each score is
+/// the approximate time of the last such change in Unix milliseconds, and grows with every change.
+pub fn metadata_changes_key(workspace: &str) -> String {
+    format!("{}:metadata", workspace_key(workspace))
+}
+
 /// A document's identifier, used in its URL, keys and channel.
 ///
 /// An id consists of 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or
@@ -182,6 +188,9 @@ impl fmt::Display for DocumentId {
         f.write_str(&self.0)
     }
 }
+
+/// The path that all routes of the HTTP API start with.
+pub const API_PREFIX: &str = "/api/v1";
 
 /// Percent-encodes a URL path segment. Only RFC 3986 unreserved characters are left unescaped.
 pub fn path_segment(text: &str) -> String {

@@ -140,9 +140,9 @@ def main():
     with started() as service:
         for file in files:
             try:
-                made = json.loads(service.ask("POST", "/files?name=a.docx", file.read_bytes()))
-                markdown = service.ask("GET", f"/documents/{made['id']}?format=text").decode()
-                threads = json.loads(service.ask("GET", f"/documents/{made['id']}/comments"))["threads"]
+                made = json.loads(service.ask("POST", "/imports?name=a.docx", file.read_bytes()))
+                markdown = service.ask("GET", f"/documents/{made['id']}/content?as=text").decode()
+                threads = json.loads(service.ask("GET", f"/documents/{made['id']}/comments"))["data"]
                 places = [(it["place"], it["suggestion"]) for it in threads if "suggestion" in it]
                 suggestions = [(it["at"], it["at"] + it["length"], text) for it, text in places]
                 notices.update(list(made["not_kept"]) or ["nothing"])

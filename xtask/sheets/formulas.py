@@ -39,11 +39,11 @@ def run_round(directory, file):
     times = {"libreoffice": libreoffice(directory, "--convert-to", "csv", "orders.xlsx")}
     with started() as service:
         before = service.cpu_s()
-        service.ask("POST", "/files?id=orders", file)
+        service.ask("POST", "/imports?id=orders", file)
         times["import"] = service.cpu_s() - before
         with service.show("orders"):
             times["show"] = service.cpu_s() - before
-        ours, theirs = service.ask("GET", "/documents/orders?format=csv"), (directory / "orders.csv").read_bytes()
+        ours, theirs = service.ask("GET", "/documents/orders/content?as=csv"), (directory / "orders.csv").read_bytes()
         assert ours.splitlines()[-1] == theirs.splitlines()[-1], "the last rows differ"
     return times
 

@@ -17,7 +17,7 @@ class Service:
     def ask(self, method, path, body=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)
         data = body if body is None or isinstance(body, bytes) else json.dumps(body)
-        connection.request(method, path, data, {"Content-Type": "application/json"})
+        connection.request(method, path if path == "/healthz" else f"/api/v1{path}", data, {"Content-Type": "application/json"})
         answer = connection.getresponse()
         text = answer.read()
         assert answer.status < 300, (path, answer.status, text)
@@ -26,7 +26,7 @@ class Service:
     def show(self, sheet):
         """Opens a sheet as a browser does. Returns the socket, or None if the service closes it."""
         browser = socket.create_connection(("127.0.0.1", self.port), timeout=120)
-        browser.sendall(f"GET /sheets/{sheet} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\n"
+        browser.sendall(f"GET /api/v1/documents/{sheet}/view HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\n"
                         "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
                         "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
         heard = b""
@@ -102,13 +102,14 @@ def orders():
 
 def large_sheet(service):
     file, figures = orders(), {}
-    figures["import_s"] = service.cost_s(lambda: service.ask("POST", "/files?id=large", file))
+    figures["import_s"] = service.cost_s(lambda: service.ask("POST", "/imports?id=large", file))
     figures["import_mb"] = service.peak_mb()
-    figures["export_s"] = service.cost_s(lambda: service.ask("GET", "/documents/large?format=xlsx"))
+    figures["export_s"] = service.cost_s(lambda: service.ask("GET", "/documents/large/content?as=xlsx"))
     figures["export_mb"] = service.peak_mb()
     service.ask("POST", "/documents", {"kind": "sheet", "id": "empty"})
     for sheet in ("empty", "large"):
-        append = lambda: service.ask("POST", f"/documents/{sheet}/rows", {"values": [[1, "tea", 3, 4.5]]})
+        append = lambda: service.ask("POST", f"/documents/{sheet}/commands",
+                                     {"commands": [{"do": "append_rows", "values": [[1, "tea", 3, 4.5]]}]})
         # The first row loads the document.
         figures[f"first_{sheet}_s"] = service.cost_s(append)
         figures[f"append_{sheet}_ms"] = service.cost_s(lambda: [append() for _ in range(APPENDS)]) * 1e3 / APPENDS
@@ -119,10 +120,10 @@ def large_sheet(service):
 def records(service):
     lines, figures = orders().splitlines(keepends=True), {}
     for sheet, count in (("short", 10), ("long", ROWS)):
-        service.ask("POST", f"/files?id={sheet}", b"".join([b"id,day,customer,item,count,price,state\n", *lines[:count]]))
-        service.ask("POST", f"/documents/{sheet}/edits", [{"do": "make_table", "range": f"A1:G{count + 1}"}])
+        service.ask("POST", f"/imports?id={sheet}", b"".join([b"id,day,customer,item,count,price,state\n", *lines[:count]]))
+        service.ask("POST", f"/documents/{sheet}/commands", {"commands": [{"do": "make_table", "range": f"A1:G{count + 1}"}]})
         path = f"/documents/{sheet}/tables/Table1/records"
-        ids = [record["id"] for record in json.loads(service.ask("GET", f"{path}?limit=1000"))["records"]]
+        ids = [record["id"] for record in json.loads(service.ask("GET", f"{path}?limit=1000"))["data"]]
         update = lambda at: service.ask("PATCH", path, {"records": [{"id": ids[at % len(ids)], "fields": {"count": at}}]})
         service.cost_s(lambda: update(0))
         figures[f"update_{sheet}_ms"] = service.cost_s(lambda: list(map(update, range(UPDATES)))) * 1e3 / UPDATES
@@ -132,9 +133,9 @@ def records(service):
 def many_sheets(service):
     service.ask("POST", "/documents", {"kind": "sheet", "id": "model"})
     service.ask("PUT", "/documents/model/values/A1", {"values": [['="seen "&"here"']]})
-    file, browsers = service.ask("GET", "/documents/model?format=xlsx"), []
+    file, browsers = service.ask("GET", "/documents/model/content?as=xlsx"), []
     for number in range(SHEETS):
-        service.ask("POST", f"/files?id=sheet-{number}", file)
+        service.ask("POST", f"/imports?id=sheet-{number}", file)
     while len(browsers) < SHEETS and (browser := service.show(f"sheet-{len(browsers)}")):
         browsers.append(browser)
     return {"sheets": len(browsers), "sheets_mb": service.memory_mb(), "processes": len(service.processes()) - 2}

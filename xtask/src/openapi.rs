@@ -33,12 +33,13 @@ pub(crate) fn test() -> TaskResult {
     // Most random ids do not match any document, so create the two documents listed in the settings.
     for body in [r#"{"kind":"sheet","id":"shop"}"#, r#"{"kind":"text","id":"plan"}"#] {
         let mut create = command("curl --fail --silent --noproxy * --output /dev/null");
-        create.args(["-H", &header, "--json", body, &format!("http://{address}/documents")]).run()?;
+        create.args(["-H", &header, "--json", body, &format!("http://{address}/api/v1/documents")]).run()?;
     }
     let mut run = Command::new(python.join("bin/schemathesis"));
     run.arg("--config-file").arg(root().join("xtask/schemathesis.toml"));
     run.env("no_proxy", "*").current_dir(&folder);
-    run.args(["run", &format!("http://{address}/openapi.json"), "--header", &header]);
+    let url = format!("http://{address}");
+    run.args(["run", &format!("{url}/api/v1/openapi.json"), "--url", &url, "--header", &header]);
     run.args(["--seed", &seed::fresh()?.to_string()]).run()
 }
 

@@ -78,7 +78,7 @@ class Redis:
 def request(token, method, path, body=None):
     connection = http.client.HTTPConnection("127.0.0.1", http_port, timeout=300)
     data = body if body is None or isinstance(body, bytes) else json.dumps(body)
-    connection.request(method, path, data, {"Content-Type": "application/json", "Authorization": f"Bearer {token}"})
+    connection.request(method, f"/api/v1{path}", data, {"Content-Type": "application/json", "Authorization": f"Bearer {token}"})
     response = connection.getresponse()
     text = response.read()
     if response.status == 503:
@@ -97,7 +97,7 @@ def import_templates(admin):
     session = request(admin, "POST", "/session", {"invitation": invited[0]["address"].partition("#join=")[2]})
     for number in range(TEMPLATES):
         text = "\n\n".join(" ".join(chance.choices(words, cum_weights=weights, k=50)) for _ in range(50))
-        path = f"/files?name={'+'.join(chance.choices(words, k=3))}.md&id=template-{number}"
+        path = f"/imports?name={'+'.join(chance.choices(words, k=3))}.md&id=template-{number}"
         request(admin, "POST", path, text[:DOCUMENT_BYTES].encode())
     return [it["member"]["id"] for it in invited], session["token"], words
 
@@ -157,7 +157,7 @@ def measure(data, node, node_port):
     record("seeding_s", cpu_s(node) + time.process_time())
 
     def find(query):
-        return retry(lambda: request(member, "GET", f"/documents?{query}"), 7_200)["documents"]
+        return retry(lambda: request(member, "GET", f"/documents?limit={PAGE}&{query}"), 7_200)["data"]
 
     @contextmanager
     def restarted():
@@ -202,7 +202,7 @@ def measure(data, node, node_port):
             record("service_mb", memory_mb(service))
             record("node_mb", memory_mb(node))
             for number in random.Random(turn).sample(range(options.count), CHANGED):
-                request(admin, "POST", f"/documents/{document(number)}/edits", [{"do": "append", "text": " more"}])
+                request(admin, "POST", f"/documents/{document(number)}/commands", {"commands": [{"do": "append", "text": " more"}]})
         if not options.no_backup:
             backup("incremental_backup", turn)
 

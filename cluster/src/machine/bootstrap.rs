@@ -59,7 +59,7 @@ async fn join_or_bootstrap(own: &[LocalNode], arguments: &MachineArgs) -> Result
         match first.client.query_node(seed, &["CLUSTER", "INFO"]).await {
             Ok(info) if info.as_str().is_some_and(|info| info.contains("cluster_slots_assigned:0\r")) => {}
             Ok(_) => return meet_machine(own, seed).await,
-            Err(why) if why.contains("certificate") || why.contains("WRONGPASS") => {
+            Err(why) if why.is_authentication_failure() => {
                 silence = Some(format!("{seed} was set up with a different invitation ({why})"));
             }
             Err(why) => silence = Some(format!("another machine is not responding: {why}")),

@@ -48,6 +48,6 @@ impl LocalNode {
     }
 
     async fn execute(&self, words: &[&str]) -> Result<Value, String> {
-        self.client.query_node(&self.address, words).await
+        Ok(self.client.query_node(&self.address, words).await?)
     }
 }

@@ -231,10 +231,10 @@ impl Execution<'_> {
                         Err(Failure::Unknown(why)) if writes => {
                             return Err(retry::unknown_outcome_error(&why));
                         }
-                        Err(Failure::Refused(why)) => return Err(format!("ERR cluster-proxy: {why}")),
+                        Err(Failure::Refused(why)) => return Err(format!("PROXYERR cluster-proxy: {why}")),
                         Err(Failure::NotSent(why) | Failure::Unknown(why)) => {
                             (target, hops) = (Target::default(), 0);
-                            format!("ERR cluster-proxy: the owner cannot be reached: {why}")
+                            format!("UNREACHABLE cluster-proxy: the owner cannot be reached: {why}")
                         }
                         Ok((connection, replies)) => {
                             // The request may have blocked for a long time before the slot moved.

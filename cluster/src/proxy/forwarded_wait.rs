@@ -128,7 +128,7 @@ impl ForwardedWait {
             (Some(error), _) => Err(QueryError { error, not_known: true }),
             (None, Some(error)) => Err(QueryError { error, not_known: false }),
             (None, None) => parse_counts(answer, self.counts).ok_or_else(|| QueryError {
-                error: "ERR cluster-proxy: unexpected reply format from the slot owner".to_owned(),
+                error: "PROXYERR cluster-proxy: unexpected reply format from the slot owner".to_owned(),
                 not_known: false,
             }),
         };
@@ -145,7 +145,7 @@ struct QueryError {
 }
 
 fn unknown_state_error(why: &str) -> String {
-    format!("ERR cluster-proxy: the outcome of earlier writes is unknown: {why}")
+    format!("UNCONFIRMED cluster-proxy: the outcome of earlier writes is unknown: {why}")
 }
 
 /// Parses the counts from an integer or integer array reply.

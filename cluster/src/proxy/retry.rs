@@ -168,7 +168,7 @@ impl ForwardBatch {
             // Reads are safe to retry.
             Err(Failure::Unknown(why)) if !group.writes => self.handle_unsent(group, &why, attempt),
             Err(Failure::Refused(why)) => {
-                self.fail_group(group, &format!("ERR cluster-proxy: {why}"), attempt)
+                self.fail_group(group, &format!("PROXYERR cluster-proxy: {why}"), attempt)
             }
             Err(Failure::Unknown(why)) => self.fail_group(group, &unknown_outcome_error(&why), attempt),
         }
@@ -191,7 +191,7 @@ impl ForwardBatch {
     fn handle_unsent(&mut self, group: &Group, why: &str, attempt: &mut Attempt) {
         attempt.again = true;
         for (part, _) in &group.parts {
-            self.parts[*part].why = format!("ERR cluster-proxy: the owner cannot be reached: {why}");
+            self.parts[*part].why = format!("UNREACHABLE cluster-proxy: the owner cannot be reached: {why}");
         }
     }
 
@@ -225,7 +225,9 @@ pub(super) fn owner(owners: &Owners, slot: Slot, own: SocketAddr) -> Option<Sock
 
 /// Returns the error for a write that was sent but received no reply.
 pub(super) fn unknown_outcome_error(why: &str) -> String {
-    format!("ERR cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}")
+    format!(
+        "UNCONFIRMED cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}"
+    )
 }
 
 /// The text of an error reply.

@@ -102,7 +102,7 @@ pub(super) fn merge_replies(
         }),
     };
     if joined.is_none() {
-        write::error(out, "ERR cluster-proxy: unexpected reply format from the slot owner");
+        write::error(out, "PROXYERR cluster-proxy: unexpected reply format from the slot owner");
     }
 }
 

@@ -132,7 +132,7 @@ pub(super) async fn send_command(
     (host, port): &(String, u16),
     words: &[&str],
 ) -> Result<Value, String> {
-    arguments.client_config().query_node(&Address::new(host, *port), words).await
+    Ok(arguments.client_config().query_node(&Address::new(host, *port), words).await?)
 }
 
 /// Parses a line of CLUSTER NODES. Returns `None` if the node is not a primary.

@@ -35,15 +35,16 @@ impl CallError {
     /// Returns true if the command may have run despite the error.
     pub(super) fn may_have_run(&self) -> bool {
         let CallError::Refused(error) = self else { return true };
-        error.detail().starts_with("cluster-proxy: the outcome is unknown")
+        error.code() == "UNCONFIRMED"
     }
 
     /// True if a retry may succeed without operator intervention.
     pub(super) fn is_transient(&self) -> bool {
         let CallError::Refused(error) = self else { return true };
-        let beginnings = ["cluster-proxy: the owner cannot be reached", "max number of clients"];
-        matches!(error.code(), "TRYAGAIN" | "CLUSTERDOWN" | "LOADING" | "MOVED" | "ASK" | "NOREPLICAS")
-            || beginnings.iter().any(|beginning| error.detail().starts_with(beginning))
+        let codes = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "MOVED", "ASK", "NOREPLICAS", "UNREACHABLE"];
+        // Redis defines no code for the client limit.
+        codes.contains(&error.code())
+            || error.detail().starts_with("max number of clients")
             || self.may_have_run()
     }
 }

@@ -75,7 +75,7 @@ impl App {
     pub(super) fn update_welcome(&mut self, error: Option<&DirectoryError>, sender: &ComponentSender<App>) {
         let Some(welcome) = &self.welcome else { return };
         match (error, &welcome.link) {
-            (None, _) | (Some(DirectoryError::Barred(_)), Some(PageAddress { token: Some(_), .. })) => {
+            (None, _) | (Some(DirectoryError::AccessDenied(_)), Some(PageAddress { token: Some(_), .. })) => {
                 if let Some(link) = self.welcome.take().and_then(|welcome| welcome.link) {
                     sender.input(AppMsg::SignIn(link, true));
                 }
@@ -155,7 +155,7 @@ impl App {
                 |known: &PageAddress| known.is_same_server(&link) && known.document == link.document;
             link.token = link.token.clone().or_else(|| logins.all().into_iter().find(is_same)?.token);
             logins.save(&link).map_err(|error| {
-                DirectoryError::Refused(tr!("Couldn’t save your sign-in details: {error}.", error))
+                DirectoryError::Rejected(tr!("Couldn’t save your sign-in details: {error}.", error))
             })
         });
     }
@@ -197,12 +197,13 @@ pub(super) fn open(
     let parts = Account { here, logins, to, own, made };
     let panel = Panel::open(around, tr("Server and account"), (620, 620), &page, parts);
     let link = field.downgrade();
-    let sign_in = panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
-        let link = link.upgrade().and_then(|link| PageAddress::from_input(&link.text()));
-        panel.open_link(
-            link.ok_or(DirectoryError::Refused(tr("Links must start with http:// or https://.").to_owned()))?,
-        )
-    });
+    let sign_in =
+        panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
+            let link = link.upgrade().and_then(|link| PageAddress::from_input(&link.text()));
+            panel.open_link(link.ok_or(DirectoryError::Rejected(
+                tr("Links must start with http:// or https://.").to_owned(),
+            ))?)
+        });
     sign_in.add_css_class("suggested-action");
     field.add_suffix(&sign_in);
     field.connect_entry_activated(move |_| sign_in.emit_clicked());
@@ -243,7 +244,7 @@ impl Panel<Account> {
             self.api.get::<Value>(&format!("/members/{member}/sessions")).await.ok()
         };
         let hint = match sessions.await {
-            Some(list) if list["can_sign_in"] == true || list["sessions"].get(1).is_some() => {
+            Some(list) if list["can_sign_in"] == true || list["data"].get(1).is_some() => {
                 tr("Offline copies will be removed from this device.")
             }
             Some(_) => tr("This is your last session. You’ll need a new invitation to sign back in."),
@@ -255,7 +256,7 @@ impl Panel<Account> {
         // if the server is unreachable.
         let ended = self.api.send_command(Method::DELETE, "/session", Value::Null).await;
         self.parts.logins.remove_server(here).map_err(|error| {
-            DirectoryError::Refused(tr!("Couldn’t remove your sign-in details: {error}.", error))
+            DirectoryError::Rejected(tr!("Couldn’t remove your sign-in details: {error}.", error))
         })?;
         if ended == Err(DirectoryError::Unreachable) {
             self.parts.to.emit(AppMsg::Notice(
@@ -293,7 +294,7 @@ impl Panel<Account> {
         });
         let (sessions, own, member) = (self.sessions_button(id, &name), id.to_owned(), path.clone());
         let email = self.button(tr("Email…"), tr("Your email address"), async move |panel| {
-            let members: Vec<TeamMember> = panel.api.fetch_field("/members", "members").await?;
+            let members: Vec<TeamMember> = panel.api.list("/members").await?;
             let known =
                 members.into_iter().find(|it| it.id == own).and_then(|it| it.email).unwrap_or_default();
             let words = [tr("Your email address"), "", tr("Email"), tr("_Save")];

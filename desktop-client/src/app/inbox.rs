@@ -22,9 +22,9 @@ impl App {
                 if known.is_none() && matches!(api.get("/access").await, Ok(Access { member: None, .. })) {
                     return;
                 }
-                let items = api.fetch_field::<Vec<InboxItem>>("/inbox", "items").await.ok();
+                let items = api.list::<InboxItem>("/inbox").await.ok();
                 if let Some(items) = items.filter(|items| known.as_ref() != Some(items))
-                    && let Ok(folders) = api.fetch_field::<Vec<SharedFolder>>("/folders", "folders").await
+                    && let Ok(folders) = api.list::<SharedFolder>("/folders").await
                 {
                     to.emit(AppMsg::TeamNews(items.len(), folders.into_iter().map(|it| it.path).collect()));
                     known = Some(items);

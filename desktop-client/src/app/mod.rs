@@ -384,7 +384,7 @@ impl App {
                 self.window.sidebar.show_error(&words);
             }
             Some(Err(error)) => {
-                if matches!(error, DirectoryError::Barred(_)) {
+                if matches!(error, DirectoryError::AccessDenied(_)) {
                     self.window.apply_permissions(AccessRole::Read, false);
                     self.clear_list();
                 }

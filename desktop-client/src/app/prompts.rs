@@ -14,7 +14,7 @@ use crate::i18n::tr;
 use crate::session::DirectoryRequest;
 use crate::session::notice::NEEDS_CONNECTION;
 use crate::session::status::ConnectionStatus;
-use crate::session::url::path_segment;
+use crate::session::url::{document_path, path_segment};
 use crate::ui::dialogs::DialogResponse;
 use crate::ui::panel::PanelResult;
 use crate::ui::{audit, cluster, dialogs, history, inbox, members, share, trash};
@@ -86,11 +86,10 @@ impl App {
                 let (root, api, to) = (root.clone(), around.1, sender.input_sender().clone());
                 let folder = self.window.sidebar.folder().unwrap_or_default();
                 run_after_prompt(async { Some(()) }, sender, async move |()| {
-                    let templates: Vec<Meta> =
-                        api.fetch_field("/documents?view=templates", "documents").await?;
+                    let templates: Vec<Meta> = api.list("/documents?view=templates").await?;
                     let Some((id, title)) = choose_template(&root, templates).await else { return Ok(()) };
                     let body = json!({ "title": title, "folder": folder });
-                    let copy: Meta = api.call(Method::POST, &format!("/copies/{id}"), body).await?;
+                    let copy: Meta = api.call(Method::POST, &format!("/documents/{id}/copies"), body).await?;
                     to.emit(AppMsg::Open(copy.id, copy.kind));
                     Ok(())
                 });
@@ -148,15 +147,16 @@ impl App {
             (DocumentAction::Star, _) => {
                 let method = if facts.starred { Method::DELETE } else { Method::PUT };
                 run_after_prompt(async { Some(()) }, sender, async move |()| {
-                    api.send_command(method, &format!("/stars/{name}"), Value::Null).await
+                    api.send_command(method, &format!("/documents/{name}/star"), Value::Null).await
                 });
             }
             (DocumentAction::Copy, _) => {
                 let words = [tr("Make a copy"), "", tr("Title"), tr("C_opy")];
                 let answer = dialogs::prompt(root, words, &tr!("Copy of {title}", title));
                 run_after_prompt(answer, sender, async move |title| {
-                    let copy: Meta =
-                        api.call(Method::POST, &format!("/copies/{name}"), json!({ "title": title })).await?;
+                    let copy: Meta = api
+                        .call(Method::POST, &format!("/documents/{name}/copies"), json!({ "title": title }))
+                        .await?;
                     to.emit(AppMsg::Open(copy.id, copy.kind));
                     Ok(())
                 });
@@ -167,8 +167,8 @@ impl App {
                 let answer = dialogs::prompt(root, words, &facts.folder);
                 let root = root.clone();
                 run_after_prompt(answer, sender, async move |folder| {
-                    let folders: Vec<SharedFolder> = api.fetch_field("/folders", "folders").await?;
-                    let meta: Meta = api.get(&format!("/documents/{name}?format=info")).await?;
+                    let folders: Vec<SharedFolder> = api.list("/folders").await?;
+                    let meta: Meta = api.get(&format!("/documents/{name}")).await?;
                     let shared =
                         folders.iter().rfind(|it| is_in_folder(&normalize_folder(&folder), &it.path));
                     if let Some(shared) = shared.filter(|it| !meta.shared_folders.contains(&it.id)) {
@@ -205,7 +205,7 @@ impl App {
     /// Adds a document to the list of recent documents. Errors are ignored.
     pub(super) fn mark_opened(&self, id: &DocumentId) {
         if self.server.base_url().is_some() {
-            let (api, path) = (self.session.api(), format!("/recent/{}", path_segment(id.as_str())));
+            let (api, path) = (self.session.api(), format!("{}/recent", document_path(id.as_str())));
             relm4::spawn_local(async move { api.send_command(Method::PUT, &path, Value::Null).await });
         }
     }

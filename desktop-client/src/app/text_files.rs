@@ -38,7 +38,7 @@ const ENTRIES_MAX: usize = 10_000;
 /// The length of an exported chart's longer side, in pixels.
 const CHART_PIXELS: i32 = 1_200;
 
-/// The response to `POST /files`.
+/// The response to `POST /imports`.
 #[derive(Deserialize)]
 struct ImportResponse {
     /// The ID of the new document, or `None` if no document was created.
@@ -58,7 +58,7 @@ pub(super) async fn open(
     app: &relm4::Sender<AppMsg>,
 ) -> Result<(), String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let address = format!("/files?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
+    let address = format!("/imports?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
     let file = Bytes::from(in_background(move || read_or_zip(&path)).await??);
     let send = async |address: &str| {
         let answer = api

@@ -29,8 +29,8 @@ impl App {
             if let Ok(status) = api.get(&format!("/trash/{name}")).await {
                 to.emit(AppMsg::Trashed(id, status));
             } else if let Ok(Access { member: Some(_), .. }) = api.get("/access").await
-                && let Err(DirectoryError::Barred(_)) =
-                    api.get::<Access>(&format!("/access?document={name}")).await
+                && let Err(DirectoryError::AccessDenied(_)) =
+                    api.get::<Access>(&format!("/documents/{name}/access")).await
             {
                 to.emit(AppMsg::AccessDenied(id));
             }

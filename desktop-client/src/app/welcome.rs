@@ -68,7 +68,7 @@ impl WelcomePage {
     /// Explains why connecting to a server failed.
     pub(super) fn show_error(&self, error: &DirectoryError, server: &str) {
         let message = match error {
-            DirectoryError::Barred(_) => {
+            DirectoryError::AccessDenied(_) => {
                 tr("This server is private. Ask its administrator for an invitation link.").to_owned()
             }
             DirectoryError::Unreachable => {

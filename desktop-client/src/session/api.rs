@@ -2,8 +2,10 @@
 
 use bytes::Bytes;
 use hyper::Method;
+use rustidocs_document::api::Page;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use shared::limits::PAGE_ITEMS_MAX;
 use tokio::sync::{mpsc, oneshot};
 
 use super::changes::ChangeTopic;
@@ -73,6 +75,36 @@ impl Api {
         read(self.get::<Value>(path).await?.get_mut(field).map(Value::take).unwrap_or_default())
     }
 
+    /// Fetches all pages of a list.
+    ///
+    /// # Errors
+    ///
+    /// See [`Api::call`].
+    pub async fn list<T: DeserializeOwned>(&self, path: &str) -> Result<Vec<T>, DirectoryError> {
+        Ok(self.get_all::<Page<T>>(path).await?.data)
+    }
+
+    /// Fetches all pages of a list that has further fields. Returns the first response, with the items of all
+    /// pages.
+    ///
+    /// # Errors
+    ///
+    /// See [`Api::call`].
+    pub async fn get_all<T: DeserializeOwned>(&self, path: &str) -> Result<T, DirectoryError> {
+        let separator = if path.contains('?') { '&' } else { '?' };
+        let path = format!("{path}{separator}limit={PAGE_ITEMS_MAX}");
+        let mut response: Value = self.get(&path).await?;
+        let mut all: Page<Value> = read(response.clone())?;
+        while let Some(cursor) = &all.next_cursor {
+            let page: Page<Value> = self.get(&format!("{path}&cursor={cursor}")).await?;
+            all.data.extend(page.data);
+            all.next_cursor = page.next_cursor;
+        }
+        response["data"] = all.data.into();
+        response["next_cursor"] = Value::Null;
+        read(response)
+    }
+
     /// Sends a request, omitting the body if it is `Null`. The document list is refreshed after a change.
     ///
     /// # Errors
@@ -114,5 +146,5 @@ impl Api {
 
 fn read<T: DeserializeOwned>(json: Value) -> Result<T, DirectoryError> {
     serde_json::from_value(json)
-        .map_err(|_| DirectoryError::Refused(tr("The server sent an invalid response.").to_owned()))
+        .map_err(|_| DirectoryError::Rejected(tr("The server sent an invalid response.").to_owned()))
 }

@@ -3,6 +3,7 @@
 
 use futures_util::StreamExt;
 use rustidocs_runtime::time::{sleep, timeout};
+use shared::names::API_PREFIX;
 use shared::protocol::heartbeat::SILENCE_MAX;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
@@ -26,9 +27,9 @@ pub enum ChangeTopic {
 /// Signals `changed` whenever the topic may have changed, until its receiver is dropped.
 pub(super) async fn watch(server: ServerAddress, topic: ChangeTopic, changed: mpsc::Sender<()>) {
     let path = match topic {
-        ChangeTopic::List => "/changes".to_owned(),
-        ChangeTopic::Document(id) => format!("/changes?document={}", path_segment(&id)),
-        ChangeTopic::Content(id) => format!("/changes?content={}", path_segment(&id)),
+        ChangeTopic::List => format!("{API_PREFIX}/changes"),
+        ChangeTopic::Document(id) => format!("{API_PREFIX}/changes?document={}", path_segment(&id)),
+        ChangeTopic::Content(id) => format!("{API_PREFIX}/changes?content={}", path_segment(&id)),
     };
     let reconnecting = async {
         loop {

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 
 use hyper::Method;
+use rustidocs_document::api::Stored;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{
     Comment, CommentAction, CommentAnchor, CommentCommand, Thread, ThreadList, ThreadState, ThreadUpdate,
@@ -16,6 +17,7 @@ use serde_json::json;
 use shared::names::{DocumentId, path_segment};
 
 use super::journal::{StateDir, replace_file};
+use super::url::document_path;
 use super::{Api, DirectoryError};
 use crate::i18n::tr;
 
@@ -159,7 +161,7 @@ impl CommentStore {
         let _ = fs::remove_file(self.path(id));
     }
 
-    /// Fetches and caches a document's threads, unless they are still at the `known` revision.
+    /// Fetches and caches a document's threads, unless the `known` change token is still current.
     ///
     /// # Errors
     ///
@@ -172,12 +174,13 @@ impl CommentStore {
     ) -> Result<ThreadList, DirectoryError> {
         let [name, key, known] = [name, &self.key(), known].map(path_segment);
         let path = format!("{}?places=false&name={name}&key={key}&known={known}", address(document.as_str()));
-        let (list, file): (ThreadList, _) = (self.api.get(&path).await?, self.folder.threads_path(document));
+        let (list, file): (ThreadList, _) =
+            (self.api.get_all(&path).await?, self.folder.threads_path(document));
         // If caching fails, the app just shows fewer comments when started offline.
-        let _ = match &list.threads {
-            Some(threads) if threads.is_empty() => fs::remove_file(file),
-            Some(threads) => replace_file(&file, serde_json::to_string(threads).unwrap_or_default(), false),
-            None => Ok(()),
+        let _ = match &list.page.data[..] {
+            _ if list.unchanged => Ok(()),
+            [] => fs::remove_file(file),
+            threads => replace_file(&file, threads.to_stored().to_string(), false),
         };
         Ok(list)
     }
@@ -211,5 +214,5 @@ pub fn new_thread(id: String, anchor: CommentAnchor, suggestion: Option<String>)
 }
 
 fn address(document: &str) -> String {
-    format!("/documents/{}/comments", path_segment(document))
+    format!("{}/comments", document_path(document))
 }

@@ -20,11 +20,11 @@ pub(super) async fn connect(
         return stream.set_nodelay(true).map(|()| stream).map_err(unreachable);
     };
     let tls = encryption.load().await;
-    let tls = tls.map_err(|why| ConnectionError::Refused(tr!("Couldn’t load certificates: {why}.", why)))?;
+    let tls = tls.map_err(|why| ConnectionError::Rejected(tr!("Couldn’t load certificates: {why}.", why)))?;
     let address: Address = authority.parse().map_err(io::Error::other).map_err(unreachable)?;
     let connected = TcpStream::connect_with(address.host(), address.port(), Some(&tls)).await;
     connected.map_err(|error| match TrustError::from_io_error(&error) {
-        Some(why) => ConnectionError::Refused(untrusted_message(authority, &why)),
+        Some(why) => ConnectionError::Rejected(untrusted_message(authority, &why)),
         None => unreachable(error),
     })
 }

@@ -95,8 +95,8 @@ pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 /// Polling interval while change notifications are unavailable.
 pub const DIRECTORY_WAIT: Duration = Duration::from_secs(4);
 
-/// Maximum number of documents in the list.
-pub const DIRECTORY_DOCUMENTS_MAX: usize = 1_000;
+/// Maximum number of documents in the list: one page. The sidebar says so when it is full.
+pub const DIRECTORY_DOCUMENTS_MAX: usize = shared::limits::PAGE_ITEMS_MAX;
 
 /// Maximum service response size in bytes. A version diff contains two copies of the text.
 pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;

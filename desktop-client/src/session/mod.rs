@@ -16,6 +16,7 @@
 //!   launch. `prefetch`: downloads documents for offline use.
 //! - [`comments`]: threads, and their pending commands on disk.
 //! - [`mailbox`]: batched events for the UI. [`notice`]: messages for the user.
+//! - [`error_message`]: the message for each error code.
 //! - [`collaborator`]: a user's name, color and caret. [`colors`]: a distinct color for each user.
 //! - [`limits`]: all limits.
 
@@ -40,6 +41,7 @@ pub mod comments;
 pub mod connect;
 pub mod connection;
 pub mod directory;
+pub mod error_message;
 pub mod journal;
 pub mod limits;
 pub mod logins;

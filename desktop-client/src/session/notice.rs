@@ -1,16 +1,13 @@
 //! Messages for the user.
 
-use crate::i18n::{msgid, tr, tr_dynamic};
+use crate::i18n::{msgid, tr_dynamic};
 
 /// Shown when the user tries to change the document list while offline.
 pub const NEEDS_CONNECTION: &str = msgid("This action isn’t available offline. Reconnect and try again.");
 
-/// Translates an error and formats it as a sentence, capitalized and ending in a period.
+/// Translates an error and formats it as a sentence, capitalized and ending in a period. For errors
+/// that have a code, use [`error_message`](super::error_message::error_message) instead.
 pub fn to_sentence(words: &str) -> String {
-    // The service words this error for API clients.
-    if words.ends_with("does not grant access to it") {
-        return tr("You don’t have access to this content, or it was deleted.").to_owned();
-    }
     let words = tr_dynamic(words);
     let mut letters = words.chars();
     let first = letters.next().map(|letter| letter.to_uppercase().to_string()).unwrap_or_default();

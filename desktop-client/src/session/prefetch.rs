@@ -11,7 +11,7 @@ use shared::names::DocumentId;
 use tokio::sync::Notify;
 
 use super::room::driver::RoomContext;
-use super::url::path_segment;
+use super::url::document_path;
 use super::{Body, DirectoryError, DocumentEntry, ListFilter};
 
 /// The list views to prefetch, each with the maximum number of documents to download.
@@ -76,7 +76,7 @@ fn needs_download(context: &RoomContext, entry: &DocumentEntry) -> bool {
 }
 
 async fn download(context: &RoomContext, entry: &DocumentEntry) -> Result<(), DirectoryError> {
-    let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
+    let path = format!("{}/content?as=yjs", document_path(entry.id.as_str()));
     let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
     // The user may have opened the document in the meantime.
     if needs_download(context, entry) && context.store_local_copy(&entry.id, entry.kind, &state) {

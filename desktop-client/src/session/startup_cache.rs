@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use rustidocs_editor::Command;
+use rustidocs_editor::SavedFilter;
 use rustidocs_runtime::fs;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -76,15 +76,15 @@ impl StartupCache {
         self.store(LAST, last);
     }
 
-    /// Returns the commands that restore the user's personal filters in a spreadsheet.
-    pub fn filters(&self, document: &DocumentId) -> Vec<Command> {
-        let all: Vec<(String, Vec<Command>)> = self.load(FILTERS).unwrap_or_default();
+    /// Returns the user's personal filters in a spreadsheet.
+    pub fn filters(&self, document: &DocumentId) -> Vec<SavedFilter> {
+        let all: Vec<(String, Vec<SavedFilter>)> = self.load(FILTERS).unwrap_or_default();
         all.into_iter().find(|(id, _)| *id == document.to_string()).unwrap_or_default().1
     }
 
-    /// Stores the commands for [`Self::filters`].
-    pub fn save_filters(&self, document: &DocumentId, filters: &[Command]) {
-        let mut all: Vec<(String, Vec<Command>)> = self.load(FILTERS).unwrap_or_default();
+    /// Stores the result of [`Self::filters`].
+    pub fn save_filters(&self, document: &DocumentId, filters: &[SavedFilter]) {
+        let mut all: Vec<(String, Vec<SavedFilter>)> = self.load(FILTERS).unwrap_or_default();
         all.retain(|(id, filters)| *id != document.to_string() && !filters.is_empty());
         all.insert(0, (document.to_string(), filters.to_vec()));
         all.truncate(FILTERED_DOCUMENTS_MAX);
@@ -145,7 +145,9 @@ mod tests {
         let (mut memory, id) = (read("ws://one"), &list[0].id);
         memory.save_list(&list);
         memory.save_last_document(&last);
-        let filters = [rustidocs_editor::Operation::Print.on_sheet("s0")];
+        // Earlier versions stored a filter as a command.
+        let stored = r#"[{"sheet":"s0","do":"table","what":"restore","header":"r0","cols":["c0","c1"],"conditions":[]}]"#;
+        let filters: Vec<SavedFilter> = serde_json::from_str(stored).unwrap();
         memory.save_filters(id, &filters);
         memory.save_filters(&"other".parse().unwrap(), &[]);
         assert_eq!(read("ws://one").filters(id), filters);

@@ -86,6 +86,11 @@ impl std::fmt::Debug for PageAddress {
     }
 }
 
+/// Returns a document's path in the HTTP API, without the API's prefix.
+pub fn document_path(id: &str) -> String {
+    format!("/documents/{}", path_segment(id))
+}
+
 /// Encodes a name as one path segment, percent-encoding all but unreserved characters.
 pub fn path_segment(name: &str) -> String {
     match name {

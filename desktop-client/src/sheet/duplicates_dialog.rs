@@ -2,7 +2,7 @@
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_editor::TableOperation;
+use rustidocs_editor::Operation;
 
 use super::sort_dialog::{ColumnChoice, TableColumns};
 use crate::i18n::tr;
@@ -33,7 +33,8 @@ pub(super) fn open(window: &gtk::Window, table: TableColumns) -> DialogResponse<
     wrap_label(&header);
     present(&dialog, move || -> ColumnChoice {
         let chosen = table.ids.iter().zip(&*columns).filter(|(_, button)| button.is_active());
-        let (by, header) = (chosen.map(|(id, _)| id.clone()).collect(), Some(header.is_active()));
-        Box::new(move |cells| TableOperation::RemoveDuplicates { range: cells.into(), by, header })
+        let columns = chosen.map(|(id, _)| id.clone().into()).collect();
+        let header = Some(header.is_active());
+        Box::new(move |cells| Operation::RemoveDuplicates { range: cells.into(), columns, header })
     })
 }

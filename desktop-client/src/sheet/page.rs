@@ -9,7 +9,7 @@ use gtk::{gdk, glib};
 use relm4::gtk;
 use relm4::prelude::*;
 use rustidocs_calc::EvaluatorClient;
-use rustidocs_editor::Command;
+use rustidocs_editor::SavedFilter;
 
 pub(crate) use super::binding::SheetContent;
 use super::binding::{Binding, BindingEvent, SheetWidgets};
@@ -52,7 +52,7 @@ pub struct SheetPage {
     /// The cells to select when the document is shown.
     place: Cell<Option<serde_json::Value>>,
     /// The commands that restore the personal filters when the document is shown.
-    pub(crate) filters: Cell<Vec<Command>>,
+    pub(crate) filters: Cell<Vec<SavedFilter>>,
     told_undo: Cell<(bool, bool)>,
     summing: Rc<Cell<bool>>,
 }

@@ -7,7 +7,7 @@ use adw::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_calc::Values;
 use rustidocs_editor::table_command::SortBy;
-use rustidocs_editor::{Index, TableOperation};
+use rustidocs_editor::{Index, Operation};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, Selection, Sheet};
 use shared::limits::SORT_KEYS_MAX;
@@ -23,7 +23,7 @@ use crate::ui::widgets::{hbox, vbox};
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
 
 /// The user's choice of columns, as a function that creates the operation for the selected cells.
-pub(super) type ColumnChoice = Box<dyn FnOnce(Selection) -> TableOperation>;
+pub(super) type ColumnChoice = Box<dyn FnOnce(Selection) -> Operation>;
 
 /// The columns to choose from.
 pub(super) struct TableColumns {
@@ -87,13 +87,13 @@ pub(super) fn open(window: &gtk::Window, table: TableColumns) -> DialogResponse<
     present(&dialog, move || -> ColumnChoice {
         let key = |(_, col, direction): &(gtk::Box, gtk::DropDown, gtk::DropDown)| {
             Some(SortBy {
-                col: keys.table.ids.get(col.selected() as usize)?.clone(),
-                down: direction.selected() == 1,
+                column: keys.table.ids.get(col.selected() as usize)?.clone().into(),
+                descending: direction.selected() == 1,
             })
         };
         let (by, header) =
             (keys.rows.borrow().iter().filter_map(key).collect(), Some(keys.header.is_active()));
-        Box::new(move |cells| TableOperation::Sort { range: cells.into(), by, header })
+        Box::new(move |cells| Operation::Sort { range: cells.into(), by, header })
     })
 }
 

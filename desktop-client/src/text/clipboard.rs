@@ -20,7 +20,7 @@ use super::input::BufferBinding;
 use super::tools::Tools;
 use super::view::DocumentView;
 use crate::i18n::{tr, trn};
-use crate::session::url::path_segment;
+use crate::session::url::{document_path, path_segment};
 use crate::session::{Body, DocumentHandle};
 
 const HTML: &str = "text/html";
@@ -136,7 +136,7 @@ async fn paste(view: &DocumentView, input: &BufferBinding) -> Option<String> {
     }
 }
 
-/// The Markdown that replaces the pasted text, as in the response to `POST /pastes`.
+/// The Markdown that replaces the pasted text, as in the response to `POST …/pastes`.
 #[derive(Default, serde::Deserialize)]
 struct PasteResult {
     markdown: Option<String>,
@@ -149,7 +149,7 @@ async fn copy_files(handle: &DocumentHandle, source: &str, text: &str) -> Option
     if source == id || file_names(text).is_empty() {
         return Some(PasteResult::default());
     }
-    let (path, body) = (format!("/pastes/{id}?from={source}"), Body::File(text.to_owned().into()));
+    let (path, body) = (format!("/documents/{id}/pastes?from={source}"), Body::File(text.to_owned().into()));
     serde_json::from_slice(&handle.api().fetch_bytes(Method::POST, &path, body).await.ok()?).ok()
 }
 
@@ -157,7 +157,7 @@ async fn copy_files(handle: &DocumentHandle, source: &str, text: &str) -> Option
 async fn convert_html(handle: &DocumentHandle, html: Option<Vec<u8>>) -> Option<PasteResult> {
     let mut read = gio::spawn_blocking(move || process::read_clipboard(&html?).ok()).await.ok()??;
     let Some(note) = read.notes.pop() else { return Some(PasteResult::default()) };
-    let path = format!("/documents/{}/pictures", path_segment(handle.document.as_str()));
+    let path = format!("{}/pictures", document_path(handle.document.as_str()));
     let (mut not_kept, mut has_failed) = (read.losses.clone(), false);
     for (_, bytes) in read.files(&note) {
         // After one failure, the remaining images would time out too.

@@ -251,7 +251,7 @@ impl Figures {
         let new = match loaded {
             Ok(new) => new,
             Err(_) if is_stale => None,
-            Err(DirectoryError::Barred(_)) if !is_picture => Some((
+            Err(DirectoryError::AccessDenied(_)) if !is_picture => Some((
                 Bytes::new(),
                 Figure::Words(tr("You don’t have access to the linked spreadsheet.").into()),
             )),

@@ -14,7 +14,7 @@ use super::editing::EditHandle;
 use crate::i18n::{tr, tr_dynamic};
 use crate::session::Body;
 use crate::session::notice::to_sentence;
-use crate::session::url::path_segment;
+use crate::session::url::{document_path, path_segment};
 
 const MEDIA_TYPES: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];
 
@@ -149,7 +149,7 @@ pub(super) async fn read_stream(stream: gio::InputStream) -> Result<Vec<u8>, gli
 async fn upload(editing: &EditHandle, (stream, ref name): FileSource) -> Result<String, String> {
     let bytes = async { read_stream(stream.await?).await }.await.map_err(|error| error.to_string())?;
     let explain = |bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string()));
-    let mut path = format!("/documents/{}/pictures", path_segment(editing.handle.document.as_str()));
+    let mut path = format!("{}/pictures", document_path(editing.handle.document.as_str()));
     let (stored, words) = if name.is_empty() || DocumentImage::media_type_for_name(name).is_some() {
         (
             DocumentImage::from_bytes(&bytes).map_err(explain)?.name,

@@ -14,7 +14,7 @@ use rustidocs_markdown::{Embed, file_name, local_path};
 use super::editing::EditHandle;
 use super::outline;
 use crate::i18n::tr;
-use crate::session::url::path_segment;
+use crate::session::url::{document_path, path_segment};
 use crate::session::{Body, DirectoryError, DocumentHandle};
 use crate::ui::dialogs::choose_file;
 use crate::ui::{suggestions, weak};
@@ -41,11 +41,11 @@ pub(crate) async fn open(
         };
         let saved =
             gio::File::for_path(path).replace_contents_future(bytes, None, false, gio::FileCreateFlags::NONE);
-        return saved.await.map(|_| None).map_err(|(_, error)| DirectoryError::Refused(error.to_string()));
+        return saved.await.map(|_| None).map_err(|(_, error)| DirectoryError::Rejected(error.to_string()));
     }
     let missing = tr!("“{name}” doesn’t exist, or you don’t have access to it.", name);
     let found = fetch(handle, &format!("link={}", path_segment(url))).await?.pop();
-    found.map(Some).ok_or(DirectoryError::Refused(missing))
+    found.map(Some).ok_or(DirectoryError::Rejected(missing))
 }
 
 /// Builds the list of documents that link to this one.
@@ -123,10 +123,7 @@ fn complete(editing: &EditHandle, target: &LinkedDocument) -> Option<()> {
 }
 
 async fn fetch(handle: &DocumentHandle, query: &str) -> Result<Vec<LinkedDocument>, DirectoryError> {
-    handle
-        .api()
-        .get(&format!("/documents/{}/references?{query}", path_segment(handle.document.as_str())))
-        .await
+    handle.api().list(&format!("{}/references?{query}", document_path(handle.document.as_str()))).await
 }
 
 fn label(LinkedDocument { meta, .. }: &LinkedDocument) -> String {

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::editing::{EditHandle, InsertionPoint};
 use crate::i18n::tr;
 use crate::session::DirectoryError;
-use crate::session::url::path_segment;
+use crate::session::url::document_path;
 use crate::ui::panel::{Panel, PanelResult};
 use crate::ui::weak;
 
@@ -29,7 +29,7 @@ struct WorkbookItem {
 
 #[derive(Deserialize)]
 struct Chart {
-    title: String,
+    caption: String,
     address: String,
 }
 
@@ -69,7 +69,7 @@ pub(super) fn show_dialog(editing: &EditHandle) {
     panel.parts.cells.connect_entry_activated(move |_| insert.emit_clicked());
     panel.parts.sheet.connect_selected_item_notify(weak::signal(&panel, |panel| panel.run(load_options)));
     panel.run(async |panel| {
-        let mut sheets: Vec<WorkbookItem> = panel.api.fetch_field("/documents", "documents").await?;
+        let mut sheets: Vec<WorkbookItem> = panel.api.list("/documents").await?;
         sheets.retain(|it| it.kind == "sheet");
         let titles: gtk::StringList = sheets.iter().map(|it| it.title.clone()).collect();
         if sheets.is_empty() {
@@ -95,14 +95,16 @@ async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
         return Ok(());
     };
     let show = |charts: Vec<Chart>, cells: &str| {
-        let titles: gtk::StringList =
-            [tr("Range").to_owned()].into_iter().chain(charts.iter().map(|it| it.title.clone())).collect();
+        let titles: gtk::StringList = [tr("Range").to_owned()]
+            .into_iter()
+            .chain(charts.iter().map(|chart| chart.caption.clone()))
+            .collect();
         parts.charts.replace(charts);
         parts.part.set_model(Some(&titles));
         parts.cells.set_text(cells);
     };
     show(Vec::new(), "");
-    let charts = panel.api.fetch_field(&format!("/documents/{}/charts", path_segment(&id)), "charts").await?;
+    let charts = panel.api.list(&format!("{}/charts", document_path(&id))).await?;
     let first = excerpt(panel, &id, FIRST_CELL).await?.range;
     let filled = first.rsplit_once('!').map_or(&first[..], |(sheet, _)| sheet).to_owned();
     if selected_workbook(parts).is_some_and(|now| now.id == id) {

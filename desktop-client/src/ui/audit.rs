@@ -6,10 +6,10 @@ use std::rc::Rc;
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
+use rustidocs_document::api::Page;
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::member::{AuditAction, AuditEntry, TeamMember};
 use rustidocs_runtime::fs;
-use serde::Deserialize;
 
 use super::dialogs::choose_file;
 use super::panel::{Panel, PanelResult, Rows, author_display_name, format_date_time, join_details, row};
@@ -17,12 +17,6 @@ use crate::i18n::tr;
 use crate::session::api::Body;
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError};
-
-#[derive(Deserialize)]
-struct AuditPage {
-    entries: Vec<AuditEntry>,
-    next: Option<String>,
-}
 
 struct AuditDialog {
     filters: Rows,
@@ -40,8 +34,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
     panel.header.pack_start(&panel.button(tr("Export"), tr("Export"), async |panel| panel.export().await));
     panel.run(async |panel| panel.read(None).await);
     panel.run(async |panel| {
-        let members: Vec<TeamMember> = panel.api.fetch_field("/members", "members").await.unwrap_or_default();
-        let documents: Vec<Meta> = panel.api.fetch_field("/documents", "documents").await?;
+        let members: Vec<TeamMember> = panel.api.list("/members").await.unwrap_or_default();
+        let documents: Vec<Meta> = panel.api.list("/documents").await?;
         let mut users = vec![(None, tr("Everyone"))];
         users.extend(members.iter().map(|it| (Some(it.id.clone()), it.name.as_str())));
         let mut titles = vec![(None, tr("All documents"))];
@@ -58,17 +52,18 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
 }
 
 impl Panel<AuditDialog> {
-    fn query(&self, before: Option<String>) -> String {
+    fn query(&self, cursor: Option<String>) -> String {
         let [user, document] = self.parts.selected.borrow().clone();
-        let parts = [("user", user), ("document", document), ("before", before)].into_iter();
+        let parts = [("user", user), ("document", document), ("cursor", cursor)].into_iter();
         Vec::from_iter(parts.filter_map(|(name, value)| Some(format!("{name}={}", path_segment(&value?)))))
             .join("&")
     }
 
-    async fn read(self: &Rc<Self>, before: Option<String>) -> PanelResult {
-        let query = self.query(before.clone());
-        let AuditPage { entries, next } = self.api.get(&format!("/audit?{query}")).await?;
-        if query != self.query(before) {
+    async fn read(self: &Rc<Self>, cursor: Option<String>) -> PanelResult {
+        let query = self.query(cursor.clone());
+        let Page::<AuditEntry> { data: entries, next_cursor: next } =
+            self.api.get(&format!("/audit?{query}")).await?;
+        if query != self.query(cursor) {
             return Ok(());
         }
         let empty = entries.is_empty().then(|| row(tr("No activity yet."), "", []));
@@ -88,7 +83,7 @@ impl Panel<AuditDialog> {
         let Some(file) = file.await else { return Ok(()) };
         let path = format!("/audit/export?{}", self.query(None));
         let csv = self.api.fetch_bytes(Method::GET, &path, Body::Empty).await?;
-        fs::write(file, csv).map_err(|error| DirectoryError::Refused(error.to_string()))
+        fs::write(file, csv).map_err(|error| DirectoryError::Rejected(error.to_string()))
     }
 }
 

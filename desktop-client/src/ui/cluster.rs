@@ -27,7 +27,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
 impl Panel<ClusterDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let ClusterReport { machines, risk, last_backup, problems } = self.api.get("/cluster").await?;
-        let backup = last_backup.map(|time| tr!("Last backup: {time}.", time = format_date_time(time)));
+        let backup =
+            last_backup.map(|time| tr!("Last backup: {time}.", time = format_date_time(time.as_millis())));
         let refresh = self.button(tr("Refresh"), tr("Refresh"), async |panel| Box::pin(panel.read()).await);
         let summary = row(
             risk.as_deref().unwrap_or(tr("The cluster can survive the loss of any one server.")),

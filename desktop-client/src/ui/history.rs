@@ -7,7 +7,8 @@ use adw::prelude::*;
 use gtk::glib;
 use hyper::Method;
 use relm4::{RelmRemoveAllExt, adw, gtk};
-use rustidocs_document::history::schema::{Changes, Contributor, Version, VersionList, VersionReason};
+use rustidocs_document::api::{Page, Timestamp};
+use rustidocs_document::history::schema::{Changes, Contributor, HistoryEntry, HistoryReason};
 use rustidocs_document::users::Author;
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
@@ -21,7 +22,7 @@ use super::panel::{
 use super::widgets::scrolled;
 use super::{changes, dialogs, weak};
 use crate::i18n::tr;
-use crate::session::url::path_segment;
+use crate::session::url::document_path;
 use crate::session::{Api, DirectoryError, DocumentHandle};
 
 /// How long the Undo button is shown after a restore, in seconds. After that, the previous version can still
@@ -47,7 +48,9 @@ struct HistoryDialog {
     is_markdown: bool,
     restore: OnceCell<gtk::Button>,
     older: OnceCell<gtk::Button>,
-    versions: RefCell<Vec<Version>>,
+    versions: RefCell<Vec<HistoryEntry>>,
+    /// The cursor for older versions.
+    cursor: RefCell<Option<String>>,
     mode: Cell<HistoryMode>,
     /// Sequence number of the latest diff request. Responses to earlier ones are dropped.
     asked: Cell<u64>,
@@ -81,13 +84,14 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     let collapse = weak::callback(&content, |content| content.set_reveal_flap(!content.is_folded()));
     list.connect_row_activated(move |_, _| collapse());
     let parts = HistoryDialog {
-        path: format!("/documents/{}", path_segment(id.as_str())),
+        path: document_path(id.as_str()),
         list,
         legend,
         view,
         restore: OnceCell::new(),
         older: OnceCell::new(),
         versions: RefCell::default(),
+        cursor: RefCell::default(),
         handle: DocumentHandle::detached(id.clone(), around.1.clone()),
         is_markdown,
         mode: Cell::new(HistoryMode::Changes),
@@ -106,12 +110,12 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         let asked =
             dialogs::prompt(&panel.window, [tr("Name current version"), "", tr("Name"), tr("_Save")], "");
         let Some(name) = asked.await else { return Ok(()) };
-        let path = format!("{}/versions", panel.parts.path);
+        let path = format!("{}/revisions", panel.parts.path);
         panel.api.send_command(Method::POST, &path, json!({ "name": name })).await?;
         panel.read().await
     }));
     let restore = panel.button(tr("Restore"), tr("Restore this version"), async |panel| {
-        let path = format!("versions/{}/restore", panel.id_at(panel.selected_index()));
+        let path = format!("revisions/{}/restore", panel.id_at(panel.selected_index()));
         panel.restore_or_revert(&path, Value::Null).await
     });
     restore.add_css_class("suggested-action");
@@ -130,6 +134,7 @@ impl Panel<HistoryDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let HistoryDialog { list, versions, mode, .. } = &self.parts;
         versions.take();
+        self.parts.cursor.take();
         std::iter::from_fn(|| list.row_at_index(0)).for_each(|row| list.remove(&row));
         self.add_row(tr("Current version"), "");
         self.load_older().await?;
@@ -146,25 +151,25 @@ impl Panel<HistoryDialog> {
     }
 
     async fn load_older(&self) -> PanelResult {
-        let last = || {
-            self.parts.versions.borrow().last().map(|last| format!("?before={}", last.id)).unwrap_or_default()
-        };
-        let query = last();
-        let VersionList { versions, more } =
-            self.api.get(&format!("{}/versions{query}", self.parts.path)).await?;
-        if query != last() {
+        let cursor = self.parts.cursor.borrow().clone();
+        let count = self.parts.versions.borrow().len();
+        let query = cursor.map(|cursor| format!("?cursor={cursor}")).unwrap_or_default();
+        let Page::<HistoryEntry> { data: versions, next_cursor } =
+            self.api.get(&format!("{}/revisions{query}", self.parts.path)).await?;
+        // Another request has changed the list in the meantime.
+        if count != self.parts.versions.borrow().len() {
             return Ok(());
         }
         for version in &versions {
             let time = format_date_time(version.time);
             let authors = version.authors.iter().map(author_display_name).collect::<Vec<_>>();
             let reason = match version.reason {
-                VersionReason::Start => tr("First version"),
-                VersionReason::Time => "",
-                VersionReason::BeforeDeletion => tr("Before major change"),
-                VersionReason::BeforeImport => tr("Before import"),
-                VersionReason::BeforeRestore => tr("Before restore"),
-                VersionReason::Named => &time,
+                HistoryReason::Start => tr("First version"),
+                HistoryReason::Time => "",
+                HistoryReason::BeforeDeletion => tr("Before major change"),
+                HistoryReason::BeforeImport => tr("Before import"),
+                HistoryReason::BeforeRestore => tr("Before restore"),
+                HistoryReason::Named => &time,
             };
             self.add_row(
                 version.name.as_deref().unwrap_or(&time),
@@ -172,7 +177,8 @@ impl Panel<HistoryDialog> {
             );
         }
         self.parts.versions.borrow_mut().extend(versions);
-        self.parts.older.get().inspect(|older| older.set_visible(more));
+        self.parts.older.get().inspect(|older| older.set_visible(next_cursor.is_some()));
+        self.parts.cursor.replace(next_cursor);
         Ok(())
     }
 
@@ -192,7 +198,7 @@ impl Panel<HistoryDialog> {
         place
             .checked_sub(1)
             .and_then(|at| versions.get(at))
-            .map_or("current", |version| &version.id)
+            .map_or("current", |version| &version.revision)
             .to_owned()
     }
 
@@ -207,9 +213,9 @@ impl Panel<HistoryDialog> {
             self.load_older().await?;
         }
         let before = versions.borrow().get(place).filter(|_| mode.get() != HistoryMode::Authors).cloned();
-        let since = before.as_ref().map(|before| format!("?since={}", before.id)).unwrap_or_default();
+        let base = before.as_ref().map(|before| format!("?base={}", before.revision)).unwrap_or_default();
         let changes: Changes =
-            self.api.get(&format!("{path}/versions/{}/changes{since}", self.id_at(place))).await?;
+            self.api.get(&format!("{path}/revisions/{}/changes{base}", self.id_at(place))).await?;
         if asked.get() != number {
             return Ok(true);
         }
@@ -241,8 +247,9 @@ impl Panel<HistoryDialog> {
             let read = |time: &str| glib::DateTime::from_iso8601(time, Some(&glib::TimeZone::local()));
             let time = read(&time).or_else(|_| read(&format!("{time}:00")));
             let time = time
-                .map_err(|_| DirectoryError::Refused(tr!("Enter a time in this format: {since}.", since)))?;
-            panel.restore_or_revert("revert", json!({ "author": by, "since": time.to_unix() * 1_000 })).await
+                .map_err(|_| DirectoryError::Rejected(tr!("Enter a time in this format: {since}.", since)))?;
+            let since = Timestamp::from_seconds(time.to_unix().try_into().unwrap_or(0));
+            panel.restore_or_revert("revert", json!({ "author": by, "since": since })).await
         });
         let [color, name] = [color, author_display_name(author)].map(glib::markup_escape_text);
         let offer = if *author == Author::default() {
@@ -270,7 +277,7 @@ impl Panel<HistoryDialog> {
         };
         let toast = adw::Toast::builder().title(tr("Document updated for everyone.")).timeout(UNDO_S);
         let toast = toast.priority(adw::ToastPriority::High).button_label(tr("Undo")).build();
-        let part = format!("versions/{undo}/restore");
+        let part = format!("revisions/{undo}/restore");
         let undo =
             self.action(async move |panel| Box::pin(panel.restore_or_revert(&part, Value::Null)).await);
         toast.connect_button_clicked(move |_| undo());

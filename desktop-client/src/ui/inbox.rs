@@ -13,7 +13,7 @@ use super::panel::{Panel, PanelResult, Rows, author_label, format_date_time, joi
 use super::share::ROLES;
 use crate::i18n::tr;
 use crate::session::Api;
-use crate::session::url::path_segment;
+use crate::session::url::document_path;
 
 /// The subject of an item.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), show: impl Fn(Subject) + 'st
 
 impl Panel<InboxDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
-        let items: Vec<InboxItem> = self.api.fetch_field("/inbox", "items").await?;
+        let items: Vec<InboxItem> = self.api.list("/inbox").await?;
         let empty = items.is_empty().then(|| row(tr("You’re all caught up."), "", []));
         self.parts.list.set(items.into_iter().map(|item| self.row(item)).chain(empty));
         Ok(())
@@ -61,8 +61,7 @@ impl Panel<InboxDialog> {
             _ => self.button(tr("Open"), &format!("{}: {summary}", tr("Open")), async move |panel| {
                 (panel.parts.show)(match &item.document {
                     Some(id) => {
-                        let meta: Meta =
-                            panel.api.get(&format!("/documents/{}?format=info", path_segment(id))).await?;
+                        let meta: Meta = panel.api.get(&document_path(id)).await?;
                         Subject::Document(Box::new(meta))
                     }
                     None => Subject::Folder(item.title.clone()),

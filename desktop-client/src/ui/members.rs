@@ -87,7 +87,7 @@ impl Panel<MembersDialog> {
 
     async fn read(self: &Rc<Self>) -> PanelResult {
         let own: Option<String> = self.api.fetch_field("/access", "member").await?;
-        let members: Vec<TeamMember> = self.api.fetch_field("/members", "members").await?;
+        let members: Vec<TeamMember> = self.api.list("/members").await?;
         self.parts.list.set(members.iter().filter_map(|member| self.row(member, own.as_deref())));
         Ok(())
     }
@@ -222,10 +222,10 @@ struct SessionsDialog {
 
 impl Panel<SessionsDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
-        let sessions: Vec<MemberSession> = self.api.fetch_field(&self.parts.path, "sessions").await?;
+        let sessions: Vec<MemberSession> = self.api.list(&self.parts.path).await?;
         self.parts.list.set(sessions.iter().map(|MemberSession { id, from, expires, current }| {
             let (path, end) =
-                (format!("{}/{id}", self.parts.path), local_time(expires * 1_000, tr("Expires %x")));
+                (format!("{}/{id}", self.parts.path), local_time(expires.as_millis(), tr("Expires %x")));
             let sign_out =
                 self.button(tr("Sign out"), &format!("{}: {from}", tr("Sign out")), async move |panel| {
                     panel.api.send_command(Method::DELETE, &path, Value::Null).await?;

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::{Meta, SharedFolder, Sharing};
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_document::users::{Access, AccessRole};
@@ -68,7 +69,7 @@ enum Permission {
 
 #[derive(Deserialize)]
 struct LinkList {
-    links: Vec<ShareLink>,
+    data: Vec<ShareLink>,
     #[serde(default)]
     has_hidden: bool,
 }
@@ -78,8 +79,7 @@ struct ShareLink {
     id: String,
     role: AccessRole,
     name: Option<String>,
-    /// The expiration time, as a Unix timestamp in seconds.
-    expires: Option<u64>,
+    expires: Option<Timestamp>,
 }
 
 struct ShareDialog {
@@ -138,7 +138,7 @@ pub fn open(
     }
     panel.run(async move |panel| {
         let has_hidden = panel.load_links().await?;
-        let meta: Meta = panel.api.get(&format!("/documents/{}?format=info", panel.parts.id)).await?;
+        let meta: Meta = panel.api.get(&format!("/documents/{}", panel.parts.id)).await?;
         let hidden =
             tr("This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.");
         let deleted = tr("Anyone with access can also read deleted content, because this document \
@@ -154,8 +154,9 @@ pub fn open(
     }
     let make = panel.button(tr("Create link"), tr("Create link"), async move |panel| {
         let (role, expires) = (selected_value(&role, &ROLES), selected_value(&end, &ENDS));
-        let body = json!({ "role": role, "expires": expires, "name": entry_text(&name) });
-        let link: Value = panel.api.call(Method::POST, &format!("/links/{}", panel.parts.id), body).await?;
+        let body = json!({ "role": role, "expires_in": expires, "name": entry_text(&name) });
+        let link: Value =
+            panel.api.call(Method::POST, &format!("/documents/{}/links", panel.parts.id), body).await?;
         let address = format!("{root}{}", link["address"].as_str().unwrap_or_default());
         let hint = tr("Copy this link now. You won’t be able to see it again.");
         panel.parts.made.show_copyable(tr("New link"), address, hint);
@@ -190,7 +191,12 @@ pub fn open_folder(around: (&adw::ApplicationWindow, Api), path: String) {
 ///
 /// Fails if the request fails.
 pub async fn request_access(api: &Api, id: &str) -> Result<&'static str, DirectoryError> {
-    api.send_command(Method::POST, &format!("/requests/{id}"), json!({ "role": AccessRole::Write })).await?;
+    api.send_command(
+        Method::POST,
+        &format!("/documents/{id}/access-requests"),
+        json!({ "role": AccessRole::Write }),
+    )
+    .await?;
     Ok(tr("If this document exists, its owner has been asked to give you access."))
 }
 
@@ -209,33 +215,35 @@ impl Panel<ShareDialog> {
 
     /// Shows the links, and returns true if the document has hidden content.
     async fn load_links(self: &Rc<Self>) -> Result<bool, DirectoryError> {
-        let LinkList { links, has_hidden } = self.api.get(&format!("/links/{}", self.parts.id)).await?;
+        let LinkList { data: links, has_hidden } =
+            self.api.get_all(&format!("/documents/{}/links", self.parts.id)).await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
         Ok(has_hidden)
     }
 
     fn link_row(self: &Rc<Self>, ShareLink { id, role, name, expires }: ShareLink) -> adw::ActionRow {
         let name = name.as_deref().unwrap_or(tr("Anyone"));
-        let path = format!("/links/{}?link={}", self.parts.id, path_segment(&id));
+        let path = format!("/documents/{}/links/{}", self.parts.id, path_segment(&id));
         let revoke = self.button(tr("Revoke"), &tr!("Revoke link for {name}", name), async move |panel| {
             panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             Box::pin(panel.load_links()).await.map(drop)
         });
         let end = expires.map_or_else(
             || tr("Never expires").to_owned(),
-            |end| local_time(end.saturating_mul(1_000), tr("Expires %x")),
+            |end| local_time(end.as_millis(), tr("Expires %x")),
         );
         row(name, &join_details(&[label_for(&ROLES, &role), &end]), [revoke.upcast()])
     }
 
     /// The path for changing the settings.
     fn path(&self) -> String {
-        format!("/{}/{}", if self.parts.is_folder { "folders" } else { "sharing" }, self.parts.id)
+        let id = &self.parts.id;
+        if self.parts.is_folder { format!("/folders/{id}") } else { format!("/documents/{id}/sharing") }
     }
 
     /// Reads the current settings, and shows the notices that depend on them.
     async fn sharing(self: &Rc<Self>) -> Result<Option<Sharing>, DirectoryError> {
-        let folders: Vec<SharedFolder> = self.api.fetch_field("/folders", "folders").await?;
+        let folders: Vec<SharedFolder> = self.api.list("/folders").await?;
         let [above, below] = &self.parts.notices;
         let notice = |words: &str, label: &str, method: Method, body: Value| {
             let button = self.button(label, label, async move |panel| {
@@ -249,7 +257,7 @@ impl Panel<ShareDialog> {
             below.set(own.iter().map(|it| notice(&it.path, tr("Stop sharing"), Method::DELETE, Value::Null)));
             own.map(|it| it.sharing).unwrap_or_default()
         } else {
-            let meta: Meta = self.api.get(&format!("/documents/{}?format=info", self.parts.id)).await?;
+            let meta: Meta = self.api.get(&format!("/documents/{}", self.parts.id)).await?;
             let hint = tr(
                 "Only administrators can open this document after a repair. Check its members and links, \
                 then confirm.",
@@ -270,7 +278,7 @@ impl Panel<ShareDialog> {
 
     async fn load_members(self: &Rc<Self>) -> PanelResult {
         if let Some(sharing) = self.sharing().await? {
-            let members: Vec<TeamMember> = self.api.fetch_field("/members", "members").await?;
+            let members: Vec<TeamMember> = self.api.list("/members").await?;
             self.show_members(&sharing, &members);
         }
         Ok(())

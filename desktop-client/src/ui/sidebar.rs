@@ -55,6 +55,8 @@ pub struct Sidebar {
     scroller: gtk::ScrolledWindow,
     /// Placeholder shown when the search hides all rows.
     not_found: gtk::Label,
+    /// Shown when the list is limited to [`DIRECTORY_DOCUMENTS_MAX`].
+    truncated: gtk::Label,
     rows: Rc<RefCell<BTreeMap<DocumentId, Row>>>,
     /// The most recently modified documents.
     recent: RefCell<Vec<DocumentEntry>>,
@@ -126,7 +128,13 @@ impl Sidebar {
             .transform_to(|_, words: String| Some(!words.is_empty() && words != tr(NO_DOCUMENTS)))
             .sync_create()
             .build();
-        let root = vbox(0, &[&search, &views, &folder_actions, &stack, &inbox, &sign_in]);
+        let truncated = gtk::Label::builder()
+            .label(tr("Not all documents are shown. Search to find the others."))
+            .css_classes(["dim-label", "sidebar-search"])
+            .wrap(true)
+            .visible(false)
+            .build();
+        let root = vbox(0, &[&search, &views, &folder_actions, &stack, &truncated, &inbox, &sign_in]);
         root.set_hexpand(false);
 
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
@@ -166,6 +174,7 @@ impl Sidebar {
             words,
             scroller,
             not_found,
+            truncated,
             rows,
             recent: RefCell::default(),
             found: RefCell::default(),
@@ -312,6 +321,9 @@ impl Sidebar {
         self.words.set_label(if has_some { "" } else { tr(NO_DOCUMENTS) });
         self.stack.set_visible_child_name(if has_some { "list" } else { "words" });
         self.search.set_visible(has_some);
+        let is_filtered = current_filter(&self.search, &self.views) != ListFilter::default();
+        let count = if is_filtered { self.found.borrow().1.len() } else { self.recent.borrow().len() };
+        self.truncated.set_visible(count >= DIRECTORY_DOCUMENTS_MAX);
         self.select(open);
     }
 

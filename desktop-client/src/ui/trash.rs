@@ -28,7 +28,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
 impl Panel<Trash> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let (documents, mut ids): (Vec<TrashedDocument>, _) =
-            (self.api.fetch_field("/trash", "documents").await?, HashSet::new());
+            (self.api.list("/trash").await?, HashSet::new());
         let rows = documents.iter().map(|trashed| self.row(trashed, ids.insert(&trashed.id)));
         self.parts.0.set(rows.chain(documents.is_empty().then(|| row(tr("The trash is empty."), "", []))));
         Ok(())

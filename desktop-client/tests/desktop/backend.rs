@@ -69,8 +69,7 @@ impl Backend {
     /// Sends a request such as `POST /members` as an administrator, and returns the response.
     pub(crate) fn request(&self, request: &str, body: &Value) -> Value {
         let (method, path) = request.split_once(' ').expect("the request should have a method");
-        let (link, url) =
-            (self.link("--everything --role admin"), format!("http://{}{path}", self.service.address()));
+        let (link, url) = (self.link("--everything --role admin"), self.service.url(path));
         let token = format!("authorization: Bearer {}", link.split_once('#').expect("a token").1);
         let response = curl(&["-X", method, "-H", &token, "--json", &body.to_string(), &url]);
         serde_json::from_slice(&response).unwrap_or_default()
@@ -79,7 +78,7 @@ impl Backend {
     /// Waits until the CSV export of a spreadsheet contains `text`, and returns the response.
     #[track_caller]
     pub(crate) fn wait_for_csv(&self, document: &str, sheet: &str, text: &str) -> String {
-        let path = format!("/documents/{document}?format=csv&sheet={sheet}");
+        let path = format!("/documents/{document}/content?as=csv&sheet={sheet}");
         wait::until_some(text, || self.service.get(&path).filter(|response| response.contains(text)))
     }
 

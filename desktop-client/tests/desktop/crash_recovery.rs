@@ -70,8 +70,8 @@ fn edits_are_recovered_after_killing_everything() {
 
         start_servers(&mut desktop, &mut rng);
         // No window is open yet, so none can resend data that the cluster lost.
-        let text = read(&desktop, "minutes?format=text");
-        let cells = read(&desktop, "ledger?format=csv");
+        let text = read(&desktop, "minutes/content?as=text");
+        let cells = read(&desktop, "ledger/content?as=csv");
         let lost = missing_words(&cells, &filled);
         assert!(lost.is_empty(), "seed {seed}, round {round}: saved, and gone: {lost:?}\n{cells}");
         for seen in &seen {

@@ -162,8 +162,8 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
 }
 
 fn find_id_by_title(backend: &Backend, title: &str) -> String {
-    let list = curl(&[&format!("http://{}/documents", backend.service.address())]);
+    let list = curl(&[&format!("http://{}/api/v1/documents", backend.service.address())]);
     let list: Value = serde_json::from_slice(&list).expect("JSON");
-    let found = list["documents"].as_array().into_iter().flatten().find(|entry| entry["title"] == title);
+    let found = list["data"].as_array().into_iter().flatten().find(|entry| entry["title"] == title);
     found.and_then(|entry| entry["id"].as_str()).unwrap_or_else(|| panic!("{title} in {list}")).to_owned()
 }

@@ -40,7 +40,7 @@ fn view_a_foreign_document(desktop: &Desktop) {
     let read = desktop
         .backend
         .service
-        .request("GET", "/documents/page?format=text", "")
+        .request("GET", "/documents/page/content?as=text", "")
         .expect("the request failed");
     assert!(read.ends_with("\r\n\r\nPlan\nBuy milk"), "{read}");
 }
@@ -70,6 +70,7 @@ fn remove_a_foreign_root(desktop: &Desktop) {
     ana.type_text(" again");
     ana.wait_for_text("mine again");
     ana.wait_for_label("All changes saved");
-    let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("the request failed");
+    let read =
+        desktop.backend.service.request("GET", "/documents/notes/roots", "").expect("the request failed");
     assert!(read.contains(r#""count":0"#), "{read}");
 }

@@ -12,17 +12,17 @@ use crate::desktop::Desktop;
 
 /// The starting cell, the text and keys to type, and the equivalent API command.
 const STEPS: [(&str, &str, &[&str], &str); 11] = [
-    ("A1", "10", &["Return"], r#"{"do":"type","at":"A1","text":"10"}"#),
+    ("A1", "10", &["Return"], r#"{"do":"type","cell":"A1","text":"10"}"#),
     ("A2", "$30", &["Return"], r#"{"do":"append_rows","values":[["$30"]]}"#),
     ("A3", "20", &["Return"], r#"{"do":"set_values","range":"A3","values":[[20]]}"#),
-    ("B1", "=A1*2", &["Return"], r#"{"do":"type","at":"B1","text":"=A1*2"}"#),
-    ("B1", "", &["shift+Down", "shift+Down", "ctrl+d"], r#"{"do":"fill","range":"B1:B3","axis":"rows"}"#),
-    ("A4", "=SUM(a1:b3", &["Return"], r#"{"do":"type","at":"A4","text":"=SUM(a1:b3"}"#),
-    ("A4", "", &["ctrl+b"], r#"{"do":"bold","range":"A4"}"#),
-    ("A1", "", &["shift+space", "alt+Down"], r#"{"do":"table","what":"move","range":"1:1","axis":"rows"}"#),
+    ("B1", "=A1*2", &["Return"], r#"{"do":"type","cell":"B1","text":"=A1*2"}"#),
+    ("B1", "", &["shift+Down", "shift+Down", "ctrl+d"], r#"{"do":"autofill","from":"B1","range":"B1:B3"}"#),
+    ("A4", "=SUM(a1:b3", &["Return"], r#"{"do":"type","cell":"A4","text":"=SUM(a1:b3"}"#),
+    ("A4", "", &["ctrl+b"], r#"{"do":"format","range":"A4","style":{"bold":true}}"#),
+    ("A1", "", &["shift+space", "alt+Down"], r#"{"do":"move","range":"1:1","axis":"rows","before":"3:3"}"#),
     ("B3", "", &["Delete"], r#"{"do":"clear","range":"B3"}"#),
-    ("B3", "", &["ctrl+z"], r#"{"do":"undo"}"#),
-    ("C1", "done", &["Return"], r#"{"do":"type","at":"C1","text":"done"}"#),
+    ("B3", "", &["ctrl+z"], r#"{"do":"type","cell":"B3","text":"=A3*2"}"#),
+    ("C1", "done", &["Return"], r#"{"do":"type","cell":"C1","text":"done"}"#),
 ];
 
 /// Returns the content and the style of the first cells.
@@ -40,7 +40,7 @@ fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
 #[test]
 fn desktop_app_web_app_and_api_produce_the_same_workbook() {
     let desktop = Desktop::new(Backend::new());
-    let documents = format!("http://{}/documents", desktop.backend.service.address());
+    let documents = format!("http://{}/api/v1/documents", desktop.backend.service.address());
     for id in ["page", "api"] {
         curl(&[&documents, "--json", &json!({ "kind": "sheet", "id": id }).to_string()]);
     }
@@ -58,7 +58,8 @@ fn desktop_app_web_app_and_api_produce_the_same_workbook() {
         window.press(keys);
         page.call("press", json!({ "at": at, "text": text, "keys": keys }));
     }
-    curl(&[&format!("{documents}/api/edits"), "-d", &format!("[{}]", STEPS.map(|step| step.3).join(","))]);
+    let envelope = format!(r#"{{"commands":[{}]}}"#, STEPS.map(|step| step.3).join(","));
+    curl(&[&format!("{documents}/api/commands"), "-d", &envelope]);
 
     let api = cells(&documents, "api");
     let typed: Vec<&str> = api.iter().map(|(typed, _)| typed.as_str()).collect();

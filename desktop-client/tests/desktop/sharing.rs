@@ -61,7 +61,7 @@ fn app_manages_accounts_folders_and_access_requests() {
 fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     let (backend, root) = (&desktop.backend, format!("http://{}", desktop.backend.service.address()));
     backend.request("POST /documents", &json!({ "kind": "text", "id": "pay", "folder": "Work" }));
-    backend.request("PUT /sharing/pay", &json!({ "owner": "" }));
+    backend.request("PUT /documents/pay/sharing", &json!({ "owner": "" }));
     let issued = backend.request("POST /members", &json!({ "name": "Ben", "role": "write" }));
     let ben = desktop.open(&[&format!("{root}{}", issued["address"].as_str().unwrap_or_default())], "Ben");
     ben.wait_for_label("Inbox");
@@ -96,7 +96,7 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     eve.type_text("Team");
     eve.press(&["Return"]);
     wait::until("the folder is renamed", || {
-        backend.request("GET /folders", &json!({}))["folders"][0]["path"] == "Team"
+        backend.request("GET /folders", &json!({}))["data"][0]["path"] == "Team"
     });
     // Eve selected Owner for Ben, but did not save it.
     let folder = backend.request("GET /folders", &json!({}))["folders"][0].take();
@@ -130,7 +130,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ben.wait_for_label("All changes saved");
 
     ana.click("Revoke link for Anyone");
-    ben.wait_for_label("This link was revoked: ask for a new one.");
+    ben.wait_for_label("This link was revoked. Ask for a new one.");
     ben.wait_for_label("Not connected");
     ben.type_text("typed");
     ben.press(&["ctrl+z", "BackSpace"]);

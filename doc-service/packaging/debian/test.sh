@@ -34,7 +34,7 @@ soon() {
     done
 }
 unit() { inside systemctl show --value --property "$1" rustidocs-server; }
-request() { inside curl -fsS --max-time 20 -H "Authorization: Bearer ${token-}" "http://127.0.0.1:8080$1" "${@:2}"; }
+request() { inside curl -fsS --max-time 20 -H "Authorization: Bearer ${token-}" "http://127.0.0.1:8080/api/v1$1" "${@:2}"; }
 json() { request "$1" --json "$2" --output /dev/null; }
 has_the_text() { [ "$(request /documents/plan/content)" = "We meet on Monday." ]; }
 
@@ -67,12 +67,12 @@ inside grep -q '^http://' $data/first-link
 step "texts, formulas and files work within the limits of the unit"
 token=$(inside runuser -u rustidocs -- rustidocs-server token --secret-file $data/secret --everything --role admin)
 json /documents '{"kind":"text","id":"plan"}'
-json /documents/plan/edits '[{"do":"append","text":"We meet on Monday."}]'
+json /documents/plan/commands '{"commands":[{"do":"append","text":"We meet on Monday."}]}'
 json /documents '{"kind":"sheet","id":"shop"}'
 request /documents/shop/values/A1 -X PUT -d '{"values":[[6,"=A1*7"]]}' --output /dev/null
-[ "$(request '/documents/shop?format=csv' | tr -d '\r')" = 6,42 ]
-request '/documents/shop?format=xlsx' --output /shop.xlsx
-request '/files?title=Shop' --data-binary @/shop.xlsx --output /dev/null
+[ "$(request '/documents/shop/content?as=csv' | tr -d '\r')" = 6,42 ]
+request '/documents/shop/content?as=xlsx' --output /shop.xlsx
+request '/imports?title=Shop' --data-binary @/shop.xlsx --output /dev/null
 inside runuser -u rustidocs -- rustidocs-server backup /tmp/docs.zip --data $data >/dev/null
 
 step "a killed service comes back"

@@ -24,6 +24,20 @@ const TITLE_SCORE: f32 = 100.0;
 /// The number of words that BM25 treats as an average document.
 const TYPICAL_WORDS: f32 = 500.0;
 
+/// The order of documents that are equally relevant. The greatest comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Recency {
+    /// The document's [`Attributes::time`].
+    pub time: u64,
+    /// The document's [`Attributes::version`], which breaks ties.
+    pub version: u64,
+}
+
+impl Recency {
+    /// Comes before all documents.
+    pub const NEWEST: Recency = Recency { time: u64::MAX, version: u64::MAX };
+}
+
 /// A committed entry that matches so far.
 #[derive(Clone, Copy)]
 struct Hit {
@@ -94,6 +108,19 @@ impl SearchIndex {
     /// Returns the ids of the documents that match a filter and a query, most relevant first. An empty query
     /// matches all documents.
     pub fn find(&self, filter: &[Vec<String>], query: &str, limit: usize) -> Result<Vec<String>> {
+        let found = self.find_from(filter, query, Recency::NEWEST, limit)?;
+        Ok(found.into_iter().map(|(_, id)| id).collect())
+    }
+
+    /// Like [`SearchIndex::find`], but skips the documents that are newer than `start`, and also returns each
+    /// document's recency.
+    pub fn find_from(
+        &self,
+        filter: &[Vec<String>],
+        query: &str,
+        start: Recency,
+        limit: usize,
+    ) -> Result<Vec<(Recency, String)>> {
         let mut hits = self.filter(filter)?;
         if !query.is_empty() {
             let in_title =
@@ -107,16 +134,15 @@ impl SearchIndex {
                 is_same
             });
         }
-        // Scores are not negative, so their bits sort in the same order. The version breaks ties.
+        // Scores are not negative, so their bits sort in the same order.
         let rank = |Hit { segment, number, score }| {
             let segment = &self.segments[segment];
-            (
-                (score.to_bits(), segment.column(TIME, number), segment.column(VERSION, number)),
-                segment,
-                number,
-            )
+            let recency =
+                Recency { time: segment.column(TIME, number), version: segment.column(VERSION, number) };
+            ((score.to_bits(), recency), segment, number)
         };
         let mut ranked: Vec<_> = hits.into_iter().map(rank).collect();
+        ranked.retain(|((_, recency), ..)| *recency <= start);
         if limit < ranked.len() {
             ranked.select_nth_unstable_by(limit, |a, b| b.0.cmp(&a.0));
         }
@@ -124,10 +150,13 @@ impl SearchIndex {
             ranked.into_iter().take(limit).map(|(rank, segment, number)| Ok((rank, segment.id(number)?)));
         let mut best = best.collect::<Result<Vec<_>>>()?;
         for (id, Entry { attributes, .. }) in self.filter_pending(filter).filter(|_| query.is_empty()) {
-            best.push(((0, attributes.time, attributes.version), id.clone()));
+            let recency = Recency { time: attributes.time, version: attributes.version };
+            if recency <= start {
+                best.push(((0, recency), id.clone()));
+            }
         }
         best.sort_unstable();
-        Ok(best.into_iter().rev().take(limit).map(|(_, id)| id).collect())
+        Ok(best.into_iter().rev().take(limit).map(|((_, recency), id)| (recency, id)).collect())
     }
 
     fn filter_pending(&self, filter: &[Vec<String>]) -> impl Iterator<Item = (&String, &Entry)> {

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use rustidocs_document::api::Stored;
 use rustidocs_document::users::member::{AuditAction, AuditEntry};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::task;
@@ -119,7 +120,7 @@ impl Audit {
         let written = task::spawn(async move {
             for entry in entries {
                 let (json, stream) =
-                    (json!(entry).to_string(), STREAMS[usize::from(is_folded(entry.action))]);
+                    (entry.to_stored().to_string(), STREAMS[usize::from(is_folded(entry.action))]);
                 let add =
                     Command::new("XADD").key(stream).arg("MAXLEN").arg("~").int(AUDIT_ENTRIES_MAX as i64);
                 if let Err(error) = client.call(add.arg("*").arg("e").arg(&json)).await {

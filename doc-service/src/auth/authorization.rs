@@ -23,8 +23,9 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
 use super::Permissions;
-use super::authorizer::{AccessDenied, Auth};
+use super::authorizer::Auth;
 use super::claims::{AccessRole, Claims, TokenScope};
+use super::denied::AccessDenied;
 use crate::runtime::announce::PermissionChange;
 
 /// Interval for rechecking a share link's permissions even if no change notification arrives.
@@ -120,7 +121,9 @@ impl Authorization {
                     failing_since = None;
                     CHECK_EVERY
                 }
-                Ok(Err(AccessDenied::Away(_))) | Err(_) if since.elapsed() < UNVERIFIED_MAX => AGAIN,
+                Ok(Err(AccessDenied::ClusterUnavailable(_))) | Err(_) if since.elapsed() < UNVERIFIED_MAX => {
+                    AGAIN
+                }
                 Err(_) => return ClientError::Deadline("permissions could not be verified".into()).into(),
                 Ok(Err(denied)) => return denied,
             };

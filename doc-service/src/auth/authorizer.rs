@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use rustidocs_catalog::Catalog;
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::{Meta, MetaLookup, Sharing};
 use rustidocs_document::users::Access;
 use rustidocs_document::users::member::{AuditAction, Budget, MemberState};
@@ -16,6 +17,7 @@ use tokio::sync::broadcast;
 use super::allowed_origins::AllowedOrigins;
 use super::audit::Audit;
 use super::claims::{AccessRole, Claims, TokenScope, TokenValidationError};
+use super::denied::AccessDenied;
 use super::folders::Folders;
 use super::keys::Keys;
 use super::links::{Links, ShareLink};
@@ -24,7 +26,6 @@ use super::quota::Quotas;
 use super::revocations::Revocations;
 use super::scope;
 use crate::runtime::announce::{self, PermissionChange};
-use crate::runtime::outbox::CloseReason;
 use crate::runtime::rate::KeyedRateLimiter;
 
 /// Timeout for saving a permission change.
@@ -63,31 +64,6 @@ pub struct Auth {
     request_rates: KeyedRateLimiter,
     email_changes: KeyedRateLimiter,
     changes: broadcast::Sender<PermissionChange>,
-}
-
-/// Reasons for denying a request.
-#[derive(Debug, thiserror::Error)]
-pub enum AccessDenied {
-    /// There is no valid token.
-    #[error(transparent)]
-    Token(#[from] TokenValidationError),
-    /// The resource is outside the token's scope. Also returned for nonexistent documents, to avoid revealing
-    /// which ids are in use.
-    #[error("this resource does not exist, or your link or token does not grant access to it")]
-    Elsewhere,
-    /// The role is insufficient.
-    #[error("this action requires the {0} role")]
-    Role(AccessRole),
-    /// The id of a new document cannot be specified when using a workspace token. The id might already be
-    /// used by content that has no metadata, and that content would become part of the workspace.
-    #[error("a workspace token cannot choose document ids: omit the id to have one generated")]
-    ChosenId,
-    /// The caller's request budget is used up.
-    #[error("too many requests, try again later")]
-    RateLimited,
-    /// The cluster is unavailable.
-    #[error("cluster error: {0}")]
-    Away(#[from] ClientError),
 }
 
 /// The documents that a user can list.
@@ -209,14 +185,14 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if
-    /// it is expired or revoked, or [`AccessDenied::Away`] if the cluster is unavailable.
+    /// Returns [`AccessDenied::OutOfScope`] if the token is not for this document, [`AccessDenied::Token`] if
+    /// it is expired or revoked, or [`AccessDenied::ClusterUnavailable`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
         let revocations = self.revocations.count();
         let role = self.read_role(claims, document).await;
         // Lowering a role revokes its old version, so a check that has just read that version finds no
         // access at all.
-        let is_denied = matches!(role, Err(AccessDenied::Token(_) | AccessDenied::Elsewhere));
+        let is_denied = matches!(role, Err(AccessDenied::Token(_) | AccessDenied::OutOfScope));
         if is_denied && self.revocations.count() != revocations {
             return self.read_role(claims, document).await;
         }
@@ -233,7 +209,7 @@ impl Auth {
             (TokenScope::Document(own), Some(link)) if own == document => {
                 self.link_role(document, link).await
             }
-            (_, Some(_)) => Err(AccessDenied::Elsewhere),
+            (_, Some(_)) => Err(AccessDenied::OutOfScope),
             (_, None) => self.role_by_scope(&self.current_claims(claims).await?, document).await,
         }
     }
@@ -250,16 +226,16 @@ impl Auth {
                 MetaLookup::Document(meta) => {
                     let meta = self.revocations.restrict(meta);
                     let folders = self.members.folders(meta.shared_folders.iter().collect()).await?;
-                    role_for_listed_document(claims, &meta, &folders).ok_or(AccessDenied::Elsewhere)
+                    role_for_listed_document(claims, &meta, &folders).ok_or(AccessDenied::OutOfScope)
                 }
-                _ => Err(AccessDenied::Elsewhere),
+                _ => Err(AccessDenied::OutOfScope),
             },
             TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => {
                 Ok(claims.role)
             }
             TokenScope::Document(own) if scope::belongs_to(document, own) => Ok(claims.role),
             TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
-                Err(AccessDenied::Elsewhere)
+                Err(AccessDenied::OutOfScope)
             }
         }
     }
@@ -270,8 +246,8 @@ impl Auth {
     /// # Errors
     ///
     /// Returns [`AccessDenied::Token`] if any of the link's creators has lost access,
-    /// [`AccessDenied::Elsewhere`] while the document is quarantined, or [`AccessDenied::Away`] if the
-    /// cluster is unavailable.
+    /// [`AccessDenied::OutOfScope`] while the document is quarantined, or
+    /// [`AccessDenied::ClusterUnavailable`] if the cluster is unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
         Ok(self.resolve_link(document, id).await?.0)
     }
@@ -284,7 +260,7 @@ impl Auth {
     ) -> Result<(AccessRole, (String, Budget)), AccessDenied> {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         let meta = match self.catalog.find(&scope::root_document(document)).await? {
-            MetaLookup::Document(meta) if meta.quarantined => return Err(AccessDenied::Elsewhere),
+            MetaLookup::Document(meta) if meta.quarantined => return Err(AccessDenied::OutOfScope),
             MetaLookup::Document(meta) => self.revocations.restrict(meta),
             MetaLookup::Nothing | MetaLookup::Deleted => return Err(TokenValidationError::Revoked.into()),
         };
@@ -377,12 +353,12 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Elsewhere`] if the token is for one workspace or document, or
+    /// Returns [`AccessDenied::OutOfScope`] if the token is for one workspace or document, or
     /// [`AccessDenied::Role`] if the role is too low.
     pub fn require_global_role(&self, claims: &Claims, needed: AccessRole) -> Result<(), AccessDenied> {
         match claims.scope {
             TokenScope::Everything => require_at_least(claims.role, needed),
-            _ => Err(AccessDenied::Elsewhere),
+            _ => Err(AccessDenied::OutOfScope),
         }
     }
 
@@ -390,7 +366,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Elsewhere`] if the token is for another workspace or document,
+    /// Returns [`AccessDenied::OutOfScope`] if the token is for another workspace or document,
     /// [`AccessDenied::Role`] if it cannot write, or [`AccessDenied::ChosenId`] if a workspace token
     /// specifies an id. A document token can also fail as in [`Self::role`].
     pub async fn authorize_create(
@@ -409,14 +385,14 @@ impl Auth {
                 if id.is_some() { Err(AccessDenied::ChosenId) } else { Ok(Some(own.clone())) }
             }
             TokenScope::Document(_) | TokenScope::Documents(_) if workspace.is_none() => {
-                let id = id.and_then(|id| id.parse().ok()).ok_or(AccessDenied::Elsewhere)?;
+                let id = id.and_then(|id| id.parse().ok()).ok_or(AccessDenied::OutOfScope)?;
                 self.require_role(claims, &id, AccessRole::Write).await?;
                 Ok(None)
             }
             TokenScope::Workspace(_)
             | TokenScope::Document(_)
             | TokenScope::Documents(_)
-            | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+            | TokenScope::Metrics => Err(AccessDenied::OutOfScope),
         }
     }
 
@@ -424,8 +400,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can
-    /// also fail as in [`Self::role`].
+    /// Returns [`AccessDenied::OutOfScope`] if the token is not for this workspace. A token for a document
+    /// can also fail as in [`Self::role`].
     pub async fn list_scope(
         &self,
         claims: &Claims,
@@ -443,7 +419,7 @@ impl Auth {
             TokenScope::Workspace(_)
             | TokenScope::Document(_)
             | TokenScope::Documents(_)
-            | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+            | TokenScope::Metrics => Err(AccessDenied::OutOfScope),
         }
     }
 
@@ -451,12 +427,12 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Elsewhere`] if the token is for specific documents.
+    /// Returns [`AccessDenied::OutOfScope`] if the token is for specific documents.
     pub fn document_list_role(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
         match claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => Ok(claims.role),
             TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
-                Err(AccessDenied::Elsewhere)
+                Err(AccessDenied::OutOfScope)
             }
         }
     }
@@ -466,7 +442,8 @@ impl Auth {
         let super::Identity { name, id: user } = claims.identity.clone().unwrap_or_default();
         let (member, links) =
             (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
-        Access { role, name, user, expires: claims.expires, links, member, team: self.can_view_team(claims) }
+        let expires = claims.expires.map(Timestamp::from_seconds);
+        Access { role, name, user, expires, links, member, team: self.can_view_team(claims) }
     }
 
     /// Returns true if links can be created, which requires a secret.
@@ -566,19 +543,6 @@ pub(super) fn cap_role(claims: &Claims, granted: Option<AccessRole>) -> Option<A
         role if role == AccessRole::Admin || claims.scope == TokenScope::Everything => Some(role),
         AccessRole::Read | AccessRole::Comment => granted.min(Some(claims.role)),
         _ => granted,
-    }
-}
-
-impl From<AccessDenied> for CloseReason {
-    fn from(denied: AccessDenied) -> CloseReason {
-        match denied {
-            AccessDenied::Token(bad) => CloseReason::NoRight(bad.to_string()),
-            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
-                CloseReason::Elsewhere(denied.to_string())
-            }
-            AccessDenied::RateLimited => CloseReason::Full("requests"),
-            AccessDenied::Away(error) => CloseReason::ClusterAway(error.to_string()),
-        }
     }
 }
 

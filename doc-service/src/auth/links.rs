@@ -17,8 +17,8 @@ use shared::names::DocumentId;
 use super::claims::{AccessRole, Claims};
 use super::revocations::Revocations;
 
-/// A link to a document.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+/// A link to a document, as it is stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShareLink {
     /// The link id, which is also its field name in the hash.
     #[serde(default)]

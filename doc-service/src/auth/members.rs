@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rustidocs_document::api::Stored;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::member::{Budget, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
@@ -15,6 +16,7 @@ use rustidocs_runtime::time::Instant;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use shared::error_code::ErrorCode;
 use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX, SESSION_DAYS};
 use shared::resp::Value;
 
@@ -23,6 +25,7 @@ use super::authorizer::now_secs;
 use super::folders::{self, Folders};
 use super::member_cache::MemberCache;
 use super::revocations::Revocations;
+use crate::runtime::outbox::cluster_error_code;
 
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
@@ -68,6 +71,7 @@ pub struct MemberCredential {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
     /// The member.
+    #[serde(serialize_with = "Stored::serialize_stored")]
     pub member: TeamMember,
     /// The member's id at the identity provider, set on first sign-in.
     pub subject: Option<String>,
@@ -102,11 +106,22 @@ pub enum MemberError {
     #[error("member not found")]
     Unknown,
     /// The change conflicts with the team's current state. Contains the reason.
-    #[error("{0}")]
-    Conflict(String),
+    #[error("{1}")]
+    Conflict(ErrorCode, String),
     /// The cluster request failed.
     #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
+}
+
+impl MemberError {
+    /// Returns a machine-readable code for the reason.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            MemberError::Unknown => ErrorCode::NoMember,
+            MemberError::Conflict(code, _) => code.clone(),
+            MemberError::Cluster(error) => cluster_error_code(error),
+        }
+    }
 }
 
 impl Members {
@@ -306,7 +321,10 @@ impl Team {
     /// Fails if the name is taken, or contains characters that could make it look like another.
     pub fn check_name(&self, name: &str, own_id: &str, can_reuse: bool) -> Result<(), MemberError> {
         if name.contains(is_deceptive) {
-            return Err(MemberError::Conflict("a name cannot contain invisible characters".into()));
+            return Err(MemberError::Conflict(
+                ErrorCode::Conflict,
+                "a name cannot contain invisible characters".into(),
+            ));
         }
         let letters = |name: &str| normalize(name).replace(|it: char| !it.is_alphanumeric(), "");
         let (wanted, members) = (letters(name), self.accounts.values().map(|account| &account.member));
@@ -314,9 +332,11 @@ impl Team {
             members.filter(|it| letters(&it.name) == wanted).partition(|it| it.id == own_id);
         others.retain(|it| !can_reuse || it.state != MemberState::Removed);
         match others.first().filter(|_| own.is_empty()) {
-            Some(TeamMember { name, .. }) => Err(MemberError::Conflict(format!(
-                "another member is already named {name}: add a last name or an initial"
-            ))),
+            Some(TeamMember { name, .. }) => {
+                let message =
+                    format!("another member is already named {name}: add a last name or an initial");
+                Err(MemberError::Conflict(ErrorCode::NameTaken { name: name.clone() }, message))
+            }
             None => Ok(()),
         }
     }
@@ -336,7 +356,8 @@ impl Team {
         let other = self.with_email(email).map(|it| &it.member).filter(|it| it.id != own_id);
         let Some(other) = other else { return Ok(()) };
 
-        Err(MemberError::Conflict(format!("{} already uses this email address", other.name)))
+        let message = format!("{} already uses this email address", other.name);
+        Err(MemberError::Conflict(ErrorCode::EmailTaken { name: other.name.clone() }, message))
     }
 
     /// Adds a member.
@@ -353,7 +374,8 @@ impl Team {
     ) -> Result<&mut Account, MemberError> {
         let email = email.map(str::to_ascii_lowercase);
         if self.accounts.len() >= MEMBERS_MAX {
-            return Err(MemberError::Conflict(format!("a team can have at most {MEMBERS_MAX} members")));
+            let message = format!("a team can have at most {MEMBERS_MAX} members");
+            return Err(MemberError::Conflict(ErrorCode::TooManyMembers { limit: MEMBERS_MAX }, message));
         }
         email.iter().try_for_each(|email| self.check_email(email, ""))?;
         let member = TeamMember {

@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //!
-//! - [`authorizer`]: decides which actions a user can perform on a document.
+//! - [`authorizer`]: decides which actions a user can perform on a document. `denied`: why not.
 //! - [`claims`]: a token's permissions. [`scope`]: its document lists, prefixes and subdocuments.
 //! - [`keys`]: verifies and signs tokens; `signature` computes signatures. `public_key`: external issuers'
 //!   keys. [`jwks`]: the keys they publish.
@@ -26,6 +26,7 @@ pub mod authorization;
 pub mod authorizer;
 pub mod claims;
 pub mod command;
+mod denied;
 pub mod first_link;
 pub mod folders;
 pub mod jwks;
@@ -44,8 +45,9 @@ pub mod sign_in;
 mod signature;
 
 pub use authorization::Authorization;
-pub use authorizer::{AccessDenied, Auth};
+pub use authorizer::Auth;
 pub use claims::{AccessRole, Claims, Identity};
+pub use denied::AccessDenied;
 pub use keys::{KeyLoadError, Keys};
 pub use permits::{Holder, PermitPool, PoolPermit};
 

@@ -9,6 +9,7 @@ use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
 use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
+use shared::error_code::ErrorCode;
 use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX, SIGN_IN_LINK_MINUTES};
 
 use super::authorizer::now_secs;
@@ -173,7 +174,7 @@ fn find_or_create_member(
     });
     let known = known.min_by_key(|it| (it.member.state == MemberState::Removed, !is_linked(it)));
     let is_unconfirmed = team.accounts.values().any(|it| it.issuer.is_none() && has_subject(it));
-    let refused = |words: String| Err(MemberError::Conflict(words));
+    let refused = |words: String| Err(MemberError::Conflict(ErrorCode::Conflict, words));
     match (known.map(|account| &account.member), email.clone()) {
         (Some(member), _) if member.state == MemberState::Removed => {
             refused(format!("{} was removed", member.name))

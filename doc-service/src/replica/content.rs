@@ -86,6 +86,10 @@ impl ReplicaContent {
         Ok(MergeResult { new, delta })
     }
 
+    pub(super) fn revision(&self) -> Result<u64, CloseReason> {
+        self.document().revision().map_err(|_| CloseReason::reloading())
+    }
+
     /// Takes a snapshot of the content for event subscribers. For rich text, this reads the whole document.
     pub(super) fn snapshot(&mut self) -> Result<Snapshot, CloseReason> {
         Ok(match self {

@@ -60,7 +60,8 @@ impl Replicas {
     ///
     /// Returns a [`Problem`] describing the failure. The document is unchanged unless the error code is
     /// `unconfirmed`.
-    pub async fn call(&self, id: &DocumentId, call: ApiCall) -> Result<CallResponse, Problem> {
+    pub async fn call(&self, id: &DocumentId, mut call: ApiCall) -> Result<CallResponse, Problem> {
+        calls::revision::resolve_call(self.service(), id, &mut call).await?;
         let answer = self.calls.push(&self.registry, id, call)?;
         answer.await.map_err(|_| Problem::unconfirmed("the request was interrupted"))?
     }

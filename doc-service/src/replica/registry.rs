@@ -10,6 +10,7 @@ use rustidocs_document::users::Author;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::task::spawn;
 use rustidocs_runtime::time::{Duration, timeout};
+use shared::error_code::ErrorCode;
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
 use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -80,15 +81,18 @@ impl Registry {
         author: Author,
     ) -> Result<Viewer, CloseReason> {
         let found = self.service.catalog.find(id).await;
-        let replica = match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
+        let replica = match found.map_err(|error| CloseReason::ClusterUnavailable(error.to_string()))? {
             MetaLookup::Document(meta) if meta.kind == DocumentKind::Sheet => {
                 self.start(id, meta.options())?
             }
             MetaLookup::Document(_) => {
-                return Err(CloseReason::BadAddress("this document is not a spreadsheet".into()));
+                return Err(CloseReason::BadAddress(
+                    ErrorCode::NotASheet,
+                    "this document is not a spreadsheet".into(),
+                ));
             }
             MetaLookup::Nothing | MetaLookup::Deleted => {
-                return Err(CloseReason::BadAddress("document not found".into()));
+                return Err(CloseReason::BadAddress(ErrorCode::NoDocument, "document not found".into()));
             }
         };
         let join = |reply| ReplicaActorMessage::Browser(BrowserInput::Join(permissions, author, reply));
@@ -97,7 +101,7 @@ impl Registry {
     }
 
     /// Subscribes to a document's events. The caller must have checked permissions. The stream resumes after
-    /// the event with id `after` if the later events are still buffered, and otherwise starts with the full
+    /// the `base` revision if the later events are still buffered, and otherwise starts with the full
     /// content.
     ///
     /// # Errors
@@ -106,10 +110,10 @@ impl Registry {
     pub async fn subscribe(
         self: &Arc<Self>,
         id: &DocumentId,
-        after: Option<String>,
+        base: Option<u64>,
     ) -> Result<EventFollower, Problem> {
         let (follower, replica) = (EventFollower(Outbox::default()), self.open(id).await?);
-        replica.run(Job::Follow(follower.0.clone(), after)).await?;
+        replica.run(Job::Follow(follower.0.clone(), base)).await?;
         Ok(follower)
     }
 
@@ -202,7 +206,7 @@ impl ReplicaHandle {
             let _ = self.inbox.send(message(reply)).await;
             response.await.map_err(|_| CloseReason::reloading())?
         };
-        let late = |_| CloseReason::ClusterAway("timed out opening the document".into());
+        let late = |_| CloseReason::ClusterUnavailable("timed out opening the document".into());
         timeout(REPLY_DEADLINE, exchange).await.map_err(late)?
     }
 }

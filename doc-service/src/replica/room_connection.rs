@@ -96,7 +96,7 @@ pub(super) async fn load<T: Send + 'static>(
     decode: impl FnOnce(&[u8]) -> Result<T, UpdateValidationError> + Send + 'static,
 ) -> Result<LoadedDocument<T>, CloseReason> {
     let connection = RoomConnection::join(service, id, StateVector::new()).await?;
-    let late = |_| CloseReason::ClusterAway("timed out waiting for the document".into());
+    let late = |_| CloseReason::ClusterUnavailable("timed out waiting for the document".into());
     let (state, events) = timeout(ROOM_DEADLINE, connection.initial_state()).await.map_err(late)??;
     let mut reservation = service.memory.reserve();
     let decoding = task::spawn_blocking(move || {
@@ -284,7 +284,7 @@ async fn edit(member: &Membership, update: Bytes, is_answer: bool) -> Result<boo
     if update.len() > PIECE_BYTES {
         return member.send_in_chunks(update, is_answer).await;
     }
-    let facts = validate(&update).map_err(|bad| CloseReason::Refused(bad.to_string()))?;
+    let facts = validate(&update).map_err(|bad| CloseReason::Rejected(bad.to_string()))?;
     let edit = ValidatedEdit { saves: facts.state_vector(), update, weight_behind: 0 };
     Ok(member.request(if is_answer { RoomRequest::Offline(edit) } else { RoomRequest::Edit(edit) }).await)
 }

@@ -58,7 +58,7 @@ pub(super) enum ReplicaActorMessage {
 pub(super) enum Job {
     Inspect(Box<dyn FnOnce(&mut ReplicaContent) + Send>),
     /// Adds an event subscriber, with the id of the last event that it received.
-    Follow(Outbox, Option<String>),
+    Follow(Outbox, Option<u64>),
     /// Applies a saved edit.
     Include(Bytes, Author),
 }
@@ -316,12 +316,12 @@ impl Actor {
             let mut result = Ok(());
             match job {
                 Job::Inspect(read) => read(&mut self.content),
-                Job::Follow(follower, after) => {
+                Job::Follow(follower, base) => {
                     let feed = match &mut self.feed {
                         Some(feed) => feed,
-                        none => none.insert(Feed::new(self.content.snapshot()?)),
+                        none => none.insert(Feed::new(self.content.snapshot()?, self.content.revision()?)),
                     };
-                    result = feed.subscribe(follower, after.as_deref());
+                    result = feed.subscribe(follower, base);
                 }
                 Job::Include(update, author) => {
                     let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
@@ -385,7 +385,7 @@ impl Actor {
     fn notify_subscribers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
         self.changed.send_replace(());
         if let Some(feed) = &mut self.feed {
-            feed.push(self.content.snapshot()?, author, delta);
+            feed.push(self.content.snapshot()?, self.content.revision()?, author, delta);
         }
         Ok(())
     }
@@ -409,10 +409,16 @@ impl Actor {
     fn rejoin(&mut self, reason: CloseReason) -> Result<(), CloseReason> {
         match reason {
             _ if !self.is_needed_by_browsers() => return Err(reason),
-            CloseReason::ClusterAway(_) | CloseReason::TooSlow | CloseReason::Idle | CloseReason::Full(_) => {
-            }
-            CloseReason::GoingAway | CloseReason::Deleted | CloseReason::TooBig(..) => return Err(reason),
-            other => return Err(CloseReason::ClusterAway(other.to_string())),
+            CloseReason::ClusterUnavailable(_)
+            | CloseReason::Unavailable(..)
+            | CloseReason::TooSlow
+            | CloseReason::Idle
+            | CloseReason::Full(_) => {}
+            CloseReason::GoingAway
+            | CloseReason::Deleted
+            | CloseReason::TooBig(..)
+            | CloseReason::DocumentFull(_) => return Err(reason),
+            other => return Err(CloseReason::Unavailable(other.error_code(), other.to_string())),
         }
         tracing::info!(document = %self.id, %reason, "a replica was disconnected from its room");
         self.close_api_clients(&reason);

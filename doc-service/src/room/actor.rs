@@ -86,7 +86,7 @@ pub(super) enum RoomExit {
 
 impl From<ClientError> for RoomExit {
     fn from(error: ClientError) -> RoomExit {
-        RoomExit::Closed(CloseReason::ClusterAway(error.to_string()))
+        RoomExit::Closed(CloseReason::ClusterUnavailable(error.to_string()))
     }
 }
 
@@ -94,8 +94,8 @@ impl From<CatalogError> for RoomExit {
     fn from(error: CatalogError) -> RoomExit {
         RoomExit::Closed(match error {
             CatalogError::Cluster(error) => return error.into(),
-            CatalogError::Busy => CloseReason::Full("documents are being loaded"),
-            other => CloseReason::Damaged(other.to_string()),
+            CatalogError::Busy | CatalogError::Calculating => CloseReason::Full("documents are being loaded"),
+            other => CloseReason::Unloadable(other.code(), other.to_string()),
         })
     }
 }
@@ -205,7 +205,9 @@ impl Actor {
     ) -> Result<(), RoomExit> {
         let mut payloads: Vec<Bytes> = Vec::new();
         if first.is_none() {
-            return Err(RoomExit::Closed(CloseReason::ClusterAway("lost the channel subscription".into())));
+            return Err(RoomExit::Closed(CloseReason::ClusterUnavailable(
+                "lost the channel subscription".into(),
+            )));
         }
         let mut next = first;
         while let Some(event) = next {
@@ -316,7 +318,7 @@ impl Actor {
         out.broken |= now >= self.reload_after && self.room.overflowed;
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
-            return Err(RoomExit::Closed(CloseReason::ClusterAway(
+            return Err(RoomExit::Closed(CloseReason::ClusterUnavailable(
                 "the document channel is unreachable".into(),
             )));
         }

@@ -33,7 +33,7 @@ impl ChunkedEdit {
                 UpdateValidationError::TooLong(_) => {
                     CloseReason::TooBig("a value in the message", MESSAGE_BYTES_MAX)
                 }
-                bad => CloseReason::Refused(bad.to_string()),
+                bad => CloseReason::Rejected(bad.to_string()),
             })?;
         Ok(ChunkedEdit { pieces: pieces.peekable(), weight_left, is_answer })
     }

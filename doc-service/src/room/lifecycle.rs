@@ -27,7 +27,7 @@ pub async fn run(
         Err(end) => end,
     };
     tracing::info!(document = %id, ?end, "closed a document");
-    if matches!(end, RoomExit::Closed(CloseReason::ClusterAway(_))) {
+    if matches!(end, RoomExit::Closed(CloseReason::ClusterUnavailable(_) | CloseReason::Unavailable(..))) {
         context.metrics.away_total.inc();
     }
     context.history.iter().for_each(|history| history.schedule_upload(&id));

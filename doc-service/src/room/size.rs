@@ -104,7 +104,7 @@ impl DocumentSize {
     ///
     /// # Errors
     ///
-    /// Returns [`CloseReason::TooBig`] if the edit does not fit, or [`CloseReason::Full`] if it may fit
+    /// Returns [`CloseReason::DocumentFull`] if the edit does not fit, or [`CloseReason::Full`] if it may fit
     /// later.
     pub fn admit(&mut self, growth: usize, only_deletes: bool, now: Instant) -> Result<(), CloseReason> {
         let document_max = self.reservation.memory().document_limit();
@@ -118,7 +118,7 @@ impl DocumentSize {
             self.is_asked = true;
             return Err(CloseReason::Full("edits at once"));
         }
-        Err(CloseReason::TooBig("the document in memory", document_max))
+        Err(CloseReason::DocumentFull(document_max))
     }
 
     /// Accounts for an edit that was applied to the document.
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn document_at_size_limit_accepts_edits_again_after_deletions() {
         let (mut full, now) = (document(size(100, MAX)), Instant::now());
-        assert!(matches!(full.admit(1, false, now), Err(CloseReason::TooBig(_, MAX))));
+        assert!(matches!(full.admit(1, false, now), Err(CloseReason::DocumentFull(MAX))));
         assert_eq!(full.admit(1_000, true, now), Ok(()));
         full.add(size(10, 1_000));
         assert!(
@@ -198,7 +198,7 @@ mod tests {
         assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::Full(_))));
         half.record_measurement(size(110, MAX / 2 + 500), half.log(), now);
         half.add(size(10, 1_000));
-        assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::TooBig(..))));
+        assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::DocumentFull(_))));
     }
 
     #[test]

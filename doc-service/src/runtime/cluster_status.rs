@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join_all, select_ok};
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::cluster::{ClusterReport, MachineReport, Problem, ReplicaReport};
-use rustidocs_runtime::client::{Address, Client, ClientConfig};
+use rustidocs_runtime::client::{Address, Client, ClientConfig, QueryError};
 use rustidocs_runtime::clock;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
 use shared::names::LAST_BACKUP_KEY;
+use shared::resp::ServerError;
 use shared::resp::Value;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
@@ -82,8 +84,12 @@ impl NodeStatus {
     }
 
     /// Returns the reason why this replica could not be elected, even if a majority were available.
+    /// An older node does not report `election_eligible`, so its reason may also be the missing majority.
     pub fn election_obstacle(&self) -> Option<&str> {
-        self.field("election_blocked_by").filter(|why| !why.is_empty() && !why.contains("majority"))
+        if self.field("election_eligible") == Some("1") {
+            return None;
+        }
+        self.field("election_blocked_by").filter(|why| !why.is_empty())
     }
 
     /// Returns a field of [`NodeStatus::info`].
@@ -138,7 +144,7 @@ async fn query_nodes(config: &ClientConfig, failed_max: Duration) -> Result<Vec<
 
 async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<NodeStatus>, String> {
     let listed = match query_text(config, seed, &["CLUSTER", "NODES"]).await {
-        Err(why) if why.contains("cluster support disabled") => {
+        Err(why) if why.reply().is_some_and(ServerError::is_cluster_disabled) => {
             format!("- {}:{} master - 0 0 0 connected 0-{}", seed.host(), seed.port(), SLOTS - 1)
         }
         listed => listed?,
@@ -152,9 +158,10 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
     Ok(nodes)
 }
 
-async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Result<String, String> {
+async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Result<String, QueryError> {
     let answer = timeout(ANSWER_MAX, config.query_node(node, words)).await;
-    let answer = answer.map_err(|_| format!("{node} did not respond within {ANSWER_MAX:?}"))??;
+    let answer = answer
+        .map_err(|_| QueryError::Unreachable(format!("{node} did not respond within {ANSWER_MAX:?}")))??;
     Ok(answer.as_str().unwrap_or_default().to_owned())
 }
 
@@ -172,7 +179,7 @@ pub(super) async fn report(config: &ClientConfig) -> (Vec<NodeStatus>, ClusterRe
     };
     let (last_backup, outages) =
         tokio::join!(biased; read("GET", LAST_BACKUP_KEY), read("SMEMBERS", STORE_OUTAGES_KEY));
-    let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok());
+    let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok()).map(Timestamp::from_millis);
     let mut problems = problems::of_nodes(&nodes);
     let risk = availability_risk(&nodes, &problems);
     let outages = outages.and_then(Value::into_elements).unwrap_or_default();
@@ -241,6 +248,19 @@ fn availability_risk(nodes: &[NodeStatus], problems: &[Problem]) -> Option<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_majority_is_not_an_obstacle_of_the_replica_itself() {
+        let obstacle = |info: &str| {
+            let line = "r 10.0.0.1:7001@17001,b slave p 0 0 1 connected";
+            let node = NodeStatus::parse_line(line, &Address::new("asked", 1)).unwrap();
+            NodeStatus { info: Some(info.into()), ..node }.election_obstacle().map(str::to_owned)
+        };
+        assert_eq!(obstacle("election_eligible:1\r\nelection_blocked_by:any reason"), None);
+        assert_eq!(obstacle("election_eligible:0\r\nelection_blocked_by:why").as_deref(), Some("why"));
+        assert_eq!(obstacle("election_blocked_by:older node").as_deref(), Some("older node"));
+        assert_eq!(obstacle("election_blocked_by:"), None);
+    }
 
     /// Evaluates a cluster of three primaries. Each is described by its machine, its replica's machine, and
     /// the number of in-sync nodes in its shard.

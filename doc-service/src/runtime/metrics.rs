@@ -35,6 +35,8 @@ macro_rules! metrics {
             pub seen: DurationHistogram,
             /// Time from publishing an edit to its save confirmation.
             pub saved: DurationHistogram,
+            /// HTTP requests by route and status.
+            pub http: HttpMetrics,
         }
 
         fn register_counts(metrics: &Metrics, to: &mut Registry) {
@@ -96,7 +98,7 @@ impl SampledMetrics {
         let pages = pages.and_then(|statm| statm.split(' ').nth(1)?.parse::<u64>().ok());
         let open_files = fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64);
         let (cluster, page) = (self.cluster.as_ref(), rustix::param::page_size() as u64);
-        let backup_s = cluster.and_then(|it| it.last_backup).map(|ms| ms / 1_000);
+        let backup_s = cluster.and_then(|it| it.last_backup).map(|time| time.as_millis() / 1_000);
         let number = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
         for (name, help, value) in [
             ("documents", "Documents in the default workspace", self.documents),
@@ -174,6 +176,40 @@ impl DurationHistogram {
     }
 }
 
+/// The route and the status of a request.
+type HttpLabels = [(&'static str, String); 2];
+
+/// Counts and durations of HTTP requests.
+#[derive(Debug)]
+pub struct HttpMetrics {
+    requests: Family<HttpLabels, Counter>,
+    durations: Family<HttpLabels, Histogram>,
+}
+
+impl Default for HttpMetrics {
+    fn default() -> HttpMetrics {
+        let durations: Family<HttpLabels, Histogram> =
+            Family::new_with_constructor(|| Histogram::new(BOUNDS));
+        HttpMetrics { requests: Family::default(), durations }
+    }
+}
+
+impl HttpMetrics {
+    /// Records a response. The route must be a pattern and not a path, so that clients cannot create an
+    /// unlimited number of series.
+    pub fn observe(&self, route: String, status: u16, duration: Duration) {
+        let labels = [("route", route), ("status", status.to_string())];
+        self.requests.get_or_create(&labels).inc();
+        self.durations.get_or_create(&labels).observe(duration.as_secs_f64());
+    }
+
+    fn register(&self, registry: &mut Registry) {
+        registry.register("http_requests", "HTTP requests by route and status", self.requests.clone());
+        let help = "Time from receiving a request's headers to sending the response's headers";
+        registry.register("http_request_seconds", help, self.durations.clone());
+    }
+}
+
 impl Metrics {
     /// Renders the `/metrics` output.
     pub fn text(&self, readings: SampledMetrics) -> String {
@@ -188,6 +224,7 @@ impl Metrics {
         ] {
             registry.register(name, help, durations.0.clone());
         }
+        self.http.register(&mut registry);
         readings.register(&mut registry);
         let mut text = String::new();
         // Writing to a string cannot fail.
@@ -228,7 +265,12 @@ mod tests {
         let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
         let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
         let problems = vec![crate::runtime::problems::store_unavailable("one")];
-        let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1), problems });
+        let cluster = Some(ClusterReport {
+            machines,
+            risk: None,
+            last_backup: Some(rustidocs_document::api::Timestamp::from_millis(1)),
+            problems,
+        });
         let readings =
             SampledMetrics { documents: Some(1), disk: Some((1, 2)), cluster, ..SampledMetrics::default() };
         let text = Metrics::default().text(readings);

@@ -3,6 +3,7 @@
 use futures_util::future::try_join_all;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::catalog::is_in_folder;
+use shared::error_code::ErrorCode;
 use shared::limits::MEMBER_FOLDERS_MAX;
 use shared::names::DEFAULT_WORKSPACE;
 
@@ -98,12 +99,18 @@ impl Service {
             let owner = old.as_ref().and_then(Sharing::owner).or(claims.member());
             let gives_away = owner != sharing.owner() && (old.is_none() || owner != claims.member());
             if gives_away && !claims.is_global_admin() {
-                return Err(CatalogError::Forbidden("only the owner can choose another owner".into()));
+                return Err(CatalogError::Forbidden(
+                    ErrorCode::FolderAccess,
+                    "only the owner can choose another owner".into(),
+                ));
             }
             let owned = folders.0.values().filter(|it| it.sharing.owner == sharing.owner && it.path != path);
             if owned.count() >= MEMBER_FOLDERS_MAX {
                 let why = format!("a member can own at most {MEMBER_FOLDERS_MAX} shared folders");
-                return Err(CatalogError::Conflict(why));
+                return Err(CatalogError::Conflict(
+                    ErrorCode::TooManyFolders { limit: MEMBER_FOLDERS_MAX },
+                    why,
+                ));
             }
             let before = folders.clone();
             Ok((folders.share(path, sharing.clone()), old.unwrap_or_default(), before))
@@ -158,7 +165,11 @@ impl Service {
             folders.0.retain(|id, _| moving.iter().all(|(moved, _)| *moved != id));
             if !moving.is_empty() {
                 if folders.within(to).next().is_some() {
-                    return Err(CatalogError::Conflict(format!("a shared folder named {to} already exists")));
+                    let message = format!("a shared folder named {to} already exists");
+                    return Err(CatalogError::Conflict(
+                        ErrorCode::FolderExists { name: to.to_owned() },
+                        message,
+                    ));
                 }
                 check_unclaimed(claims, folders, to, &at_target)?;
             }
@@ -183,7 +194,10 @@ impl Service {
                 folders.0.entry(id.clone()).or_insert(folder.clone()).path = renamed(&folder.path)?;
             }
             match changes.is_empty() && *folders == old {
-                true => Err(CatalogError::Forbidden("this folder has nothing that you can move".into())),
+                true => Err(CatalogError::Forbidden(
+                    ErrorCode::FolderAccess,
+                    "this folder has nothing that you can move".into(),
+                )),
                 false => Ok(changes),
             }
         };
@@ -254,7 +268,8 @@ impl Service {
 
 /// Returns the error for an editor who tries to move a document into or out of a shared folder.
 pub fn cannot_change_access(title: &str) -> CatalogError {
-    CatalogError::Forbidden(format!("moving “{title}” would change who has access: ask its owner to move it"))
+    let message = format!("moving “{title}” would change who has access: ask its owner to move it");
+    CatalogError::Forbidden(ErrorCode::MoveChangesAccess { name: title.to_string() }, message)
 }
 
 /// Returns true if the sharing settings let the caller manage a document, even if they were no administrator.
@@ -266,7 +281,10 @@ fn manages(claims: &Claims, folders: &Folders, meta: &Meta) -> bool {
 fn require_manager(claims: &Claims, folders: &Folders, path: &str) -> Result<(), CatalogError> {
     match folders.role(claims, path) {
         Some(AccessRole::Admin) => Ok(()),
-        _ => Err(CatalogError::Forbidden("only the owner or a manager can change this shared folder".into())),
+        _ => Err(CatalogError::Forbidden(
+            ErrorCode::FolderAccess,
+            "only the owner or a manager can change this shared folder".into(),
+        )),
     }
 }
 
@@ -286,7 +304,8 @@ fn check_unclaimed(
     if is_own || claims.is_global_admin() {
         return Ok(());
     }
-    Err(CatalogError::Conflict(format!(
+    let message = format!(
         "other members also use a folder named {path}: rename yours, or ask an administrator to share it"
-    )))
+    );
+    Err(CatalogError::Conflict(ErrorCode::FolderInUse { name: path.to_owned() }, message))
 }

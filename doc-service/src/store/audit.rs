@@ -6,12 +6,13 @@
 
 use std::collections::BTreeMap;
 
+use rustidocs_document::api::Stored;
 use rustidocs_document::users::member::AuditEntry;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::time::now_ms;
 use serde_json::json;
-use shared::limits::{AUDIT_DAYS, AUDIT_LISTED_MAX};
+use shared::limits::AUDIT_DAYS;
 use shared::resp::Value;
 
 use super::catalog::CatalogError;
@@ -37,7 +38,7 @@ pub struct AuditFilter {
     pub document: Option<String>,
 }
 
-/// Returns up to [`AUDIT_LISTED_MAX`] entries before the given id, newest first. Also returns the id to
+/// Returns up to `limit` entries before the given id, newest first. Also returns the id to
 /// continue from, if there may be more.
 ///
 /// # Errors
@@ -48,6 +49,7 @@ pub async fn search(
     history: Option<&HistoryStore>,
     filter: &AuditFilter,
     before: Option<LogId>,
+    limit: usize,
 ) -> Result<(Vec<AuditEntry>, Option<LogId>), CatalogError> {
     let before = before.unwrap_or(LogId { ms: u64::MAX, sequence: 0 });
     let is_wanted = |(id, entry): &(LogId, AuditEntry)| {
@@ -58,8 +60,9 @@ pub async fn search(
     // The streams come first, because their entries move to the store.
     let mut found = BTreeMap::new();
     for stream in 0..STREAMS.len() {
-        let (mut end, limit) = (before.ms.to_string(), found.len() + AUDIT_LISTED_MAX);
-        while found.len() <= limit {
+        let mut end = before.ms.to_string();
+        let enough = found.len() + limit;
+        while found.len() <= enough {
             let (entries, last) = read(client, stream, "XREVRANGE", &end, "-").await?;
             let is_last_page = entries.len() < PART_ENTRIES;
             found.extend(entries.into_iter().filter(is_wanted));
@@ -73,7 +76,7 @@ pub async fn search(
         let mut parts: Vec<_> = names.iter().filter_map(|name| Some((name, id_range(name)?))).collect();
         parts.retain(|(_, (first, _))| *first < before);
         for (count, (name, (_, last))) in parts.into_iter().rev().enumerate() {
-            let is_complete = found.range(last.next()..).count() >= AUDIT_LISTED_MAX;
+            let is_complete = found.range(last.next()..).count() >= limit;
             if is_complete || count >= PARTS_READ_MAX && last.next() < before {
                 next = Some(last.next());
                 break;
@@ -87,10 +90,10 @@ pub async fn search(
     }
     // Older entries may be incomplete.
     let found = found.split_off(&next.unwrap_or_default());
-    if found.len() > AUDIT_LISTED_MAX {
-        next = found.keys().nth_back(AUDIT_LISTED_MAX - 1).copied();
+    if found.len() > limit {
+        next = found.keys().nth_back(limit - 1).copied();
     }
-    Ok((found.into_values().rev().take(AUDIT_LISTED_MAX).collect(), next))
+    Ok((found.into_values().rev().take(limit).collect(), next))
 }
 
 /// Moves the entries that are due to the object store, and deletes those older than [`AUDIT_DAYS`].
@@ -107,7 +110,7 @@ pub async fn archive(client: &Client, history: &HistoryStore) -> Result<(), Cata
                 break;
             }
             let name = format!("{FOLDER}/{:016}-{:08}-{first}", last.ms, last.sequence);
-            let json = json!(entries.iter().map(|(_, entry)| entry).collect::<Vec<_>>());
+            let json = json!(entries.iter().map(|(_, entry)| entry.to_stored()).collect::<Vec<_>>());
             history.store.put(&name, json.to_string().into()).await?;
             let trim = Command::new("XTRIM").key(key).arg("MINID").arg(end.next().to_string());
             client.call(trim.idempotent()).await?;
@@ -185,7 +188,7 @@ mod tests {
         for (user, count) in [(None, 2_300), (Some("3".to_owned()), 460)] {
             let (filter, mut ids, mut before) = (AuditFilter { user, document: None }, Vec::new(), None);
             loop {
-                let (entries, next) = search(&client, Some(&history), &filter, before).await.unwrap();
+                let (entries, next) = search(&client, Some(&history), &filter, before, 200).await.unwrap();
                 ids.extend(entries.iter().map(|entry| entry.id.parse::<LogId>().unwrap()));
                 before = next;
                 if next.is_none() {

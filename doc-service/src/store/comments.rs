@@ -1,14 +1,15 @@
 //! Comment threads, stored in the cluster (`docs/decisions/comments.md`).
 //!
-//! The hash `doc:{ID}:comments` has one field per thread, a `:revision` field, and a `:waiting` field that
-//! lists the users whose attention is needed. The sorted set `doc:{ID}:comments:done` holds recent commands,
-//! for deduplication, and the ids of recently deleted comments. The sorted set `docs:commented:WHO` holds
-//! the documents in which a thread has needed that user's attention at some point.
+//! The hash `doc:{ID}:comments` has one field per thread, the change token in `:revision`, and a `:waiting`
+//! field that lists the users whose attention is needed. The sorted set `doc:{ID}:comments:done` holds recent
+//! commands, for deduplication, and the ids of recently deleted comments. The sorted set `docs:commented:WHO`
+//! holds the documents in which a thread has needed that user's attention at some point.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 use rustidocs_catalog::{Catalog, comment_keys};
+use rustidocs_document::api::Stored;
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::Thread;
@@ -44,7 +45,7 @@ const SAVED_DEADLINE: Duration = Duration::from_secs(8);
 
 /// Names of the hash fields that are not threads. They cannot collide with thread ids, which never contain a
 /// colon.
-const REVISION: &str = ":revision";
+const CHANGE_TOKEN: &str = ":revision";
 const WAITING: &str = ":waiting";
 
 /// Threads by id.
@@ -66,14 +67,14 @@ impl<'a> Comments<'a> {
         Comments { client, id, hash, done }
     }
 
-    /// Returns a revision string that changes whenever any thread changes.
+    /// Returns a token that changes whenever any thread changes.
     ///
     /// # Errors
     ///
     /// Fails if the cluster request fails.
-    pub async fn revision(&self) -> Result<String, ClientError> {
-        let revision = self.client.call(self.command("HGET").arg(REVISION)).await?;
-        Ok(revision.as_str().unwrap_or("0").to_owned())
+    pub async fn change_token(&self) -> Result<String, ClientError> {
+        let token = self.client.call(self.command("HGET").arg(CHANGE_TOKEN)).await?;
+        Ok(token.as_str().unwrap_or("0").to_owned())
     }
 
     /// Reads all threads.
@@ -175,7 +176,7 @@ impl<'a> Comments<'a> {
     /// See [`Comments::threads`].
     pub async fn export(&self) -> Result<Option<Vec<u8>>, CatalogError> {
         let threads = self.threads().await?;
-        Ok((!threads.is_empty()).then(|| json!(threads).to_string().into_bytes()))
+        Ok((!threads.is_empty()).then(|| stored_json(&threads).into_bytes()))
     }
 
     /// Imports threads from an export, skipping any that the document already has.
@@ -226,21 +227,19 @@ impl<'a> Comments<'a> {
         // Only reject changes that add or lengthen comments, so that users can always resolve and delete
         // threads.
         let size = |threads: &Threads| -> usize {
-            threads.values().map(|it| serde_json::to_vec(&it.comments).map_or(0, |json| json.len())).sum()
+            threads.values().map(|it| it.comments.to_stored().to_string().len()).sum()
         };
-        if size(new) > size(old)
-            && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX
-        {
+        if size(new) > size(old) && stored_json(new).len() > THREADS_BYTES_MAX {
             let words = format!(
                 "comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some \
                     comments first"
             );
-            return Err(CatalogError::Refused(words));
+            return Err(CatalogError::Invalid(words));
         }
         let waiting = json!(awaited_users(new, owner)).to_string();
-        let mut set = self.command("HSET").arg(REVISION).arg(random_id()).arg(WAITING).arg(waiting);
+        let mut set = self.command("HSET").arg(CHANGE_TOKEN).arg(random_id()).arg(WAITING).arg(waiting);
         for (id, thread) in new.iter().filter(|(id, thread)| old.get(*id) != Some(thread)) {
-            set = set.arg(id).arg(json!(thread).to_string());
+            set = set.arg(id).arg(thread.to_stored().to_string());
         }
         let (now, mut done) = (now_ms().to_string(), Command::new("ZADD").key(&self.done));
         for id in comment_ids(old).difference(&comment_ids(new)) {
@@ -313,7 +312,7 @@ pub fn space_used_by(threads: &Threads, author: &Author) -> Vec<(usize, usize)> 
         for thread in threads.values() {
             for (at, comment) in thread.comments.iter().enumerate().filter(|(_, it)| is_counted(&it.author)) {
                 let extras = (at == 0).then_some((&thread.anchor, &thread.suggestion));
-                bytes += json!((comment, extras)).to_string().len();
+                bytes += json!((comment.to_stored(), extras)).to_string().len();
             }
         }
         bytes
@@ -342,6 +341,11 @@ fn awaited_users<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&
 
 fn commented_key(person: &str) -> String {
     format!("docs:commented:{}", history::digest(person))
+}
+
+fn stored_json(threads: &Threads) -> String {
+    serde_json::Value::from_iter(threads.iter().map(|(id, thread)| (id.clone(), thread.to_stored())))
+        .to_string()
 }
 
 fn object_name(meta: &Meta) -> String {

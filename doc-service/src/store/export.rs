@@ -83,7 +83,7 @@ impl From<ExportError> for CatalogError {
     fn from(error: ExportError) -> CatalogError {
         match error {
             ExportError::Damaged => CatalogError::Damaged(error.to_string()),
-            ExportError::NotComputed => CatalogError::Busy,
+            ExportError::NotComputed => CatalogError::Calculating,
         }
     }
 }
@@ -242,7 +242,7 @@ mod tests {
 
     #[test]
     fn unfinished_calculation_is_not_reported_as_corruption() {
-        assert!(matches!(ExportError::NotComputed.into(), CatalogError::Busy));
+        assert!(matches!(ExportError::NotComputed.into(), CatalogError::Calculating));
     }
 
     #[tokio::test]

@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
+use rustidocs_document::api::Stored;
 use rustidocs_document::users::member::InboxItem;
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use serde_json::json;
 use shared::limits::INBOX_ITEMS_MAX;
 
 /// One member's inbox.
@@ -41,7 +41,7 @@ impl<'a> Inbox<'a> {
     ///
     /// Fails if a cluster request fails.
     pub async fn add(&self, item: &InboxItem) -> Result<(), ClientError> {
-        let set = Command::new("HSET").key(&self.key).arg(&item.id).arg(json!(item).to_string());
+        let set = Command::new("HSET").key(&self.key).arg(&item.id).arg(item.to_stored().to_string());
         self.client.call(set.idempotent()).await?;
         let items = self.items().await?;
         let count = |item: &InboxItem| items.iter().filter(|it| it.by.id == item.by.id).count();

@@ -6,6 +6,7 @@
 //! - [`export`]: readable forms of a document. [`memory`]: the memory budget for open documents.
 //! - [`redaction`]: documents without their deleted content. [`budgets`]: each owner's memory and storage.
 //! - [`inbox`]: members' notifications. [`audit`]: archives and searches the audit log.
+//! - [`paging`]: splits lists into pages.
 
 pub mod audit;
 pub mod budgets;
@@ -15,6 +16,7 @@ pub mod export;
 pub mod history;
 pub mod inbox;
 pub mod memory;
+pub mod paging;
 pub mod redaction;
 pub mod search;
 pub mod webhooks;

@@ -197,7 +197,7 @@ const requests = {
     const [first, second] = printed.split('\f').map(words)
     assert.match(first, new RegExp(`^Offer A quote. Careful Hot. ${names.join(' ')} Start Finish .*777 .* 1$`))
     assert.equal(second, 'Z 2')
-    await page.evaluate(() => fetch(location.pathname.replace('/d/', '/documents/'), { method: 'DELETE' }))
+    await page.evaluate(() => fetch(location.pathname.replace('/d/', '/api/v1/documents/'), { method: 'DELETE' }))
     await page.context().close()
   },
 
@@ -213,7 +213,7 @@ const requests = {
     await editor(page).waitFor()
     const id = new URL(page.url()).pathname.slice('/d/'.length)
     const has = wanted => until(wanted, async () => {
-      const source = await page.evaluate(async id => await (await fetch(`/documents/${id}?format=text`)).text(), id)
+      const source = await page.evaluate(async id => await (await fetch(`/api/v1/documents/${id}/content?as=text`)).text(), id)
       return source === wanted || source
     })
     const press = async (...keys) => { for (const key of keys) await editor(page).press(key) }
@@ -229,7 +229,7 @@ const requests = {
     assert.match(html, /<h2[^>]*>\s*Tea<.*<strong>hot</s)
     await press('Control+v', '!')
     await has('Tea hot\n\n## Tea\n\n**hot**!')
-    await page.evaluate(id => fetch(`/documents/${id}`, { method: 'DELETE' }), id)
+    await page.evaluate(id => fetch(`/api/v1/documents/${id}`, { method: 'DELETE' }), id)
     await page.context().close()
   },
 
@@ -310,7 +310,7 @@ const requests = {
     await page.locator('[type=search]').fill('nothing')
     await page.getByText('No results for “nothing”.').waitFor()
     await page.locator('[type=search]').fill('RESUME')
-    await page.route('**/access?*', () => {}, { times: 1 })
+    await page.route('**/documents/*/access', () => {}, { times: 1 })
     await page.getByText('Old résumé').click()
     await page.getByText('Can’t connect to the server.').waitFor()
     await saved(page)

@@ -9,7 +9,7 @@ const QUIET_PULSES = 3
 
 async function api (method, path, body) {
   const headers = { 'content-type': 'application/json' }
-  const response = await fetch(`http://${process.argv[2]}${path}`, { method, headers, body: JSON.stringify(body) })
+  const response = await fetch(`http://${process.argv[2]}/api/v1${path}`, { method, headers, body: JSON.stringify(body) })
   assert(response.ok, await response.text())
 }
 
@@ -40,7 +40,7 @@ await serve({
     await api('POST', '/documents', { kind: 'sheet', id: 'shop' })
     await api('PUT', '/documents/shop/values/A1', { values: [['tea']] })
     await api('POST', '/documents', { kind: 'text', id: 'plan' })
-    await api('POST', '/documents/plan/edits', [{ do: 'append', text: 'Menu\n\n![stock](/documents/shop/values/A1)\n\nEnd' }])
+    await api('POST', '/documents/plan/commands', { commands: [{ do: 'append', text: 'Menu\n\n![stock](/documents/shop/values/A1)\n\nEnd' }] })
     const [text, list] = [await open('/d/plan'), await open('/')]
     await text.page.locator('.figure', { hasText: 'tea' }).waitFor()
     await list.page.getByRole('link', { name: 'plan' }).waitFor()

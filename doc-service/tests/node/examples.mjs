@@ -42,7 +42,7 @@ await serve({
   async follow ({ token }) {
     const [, code] = readFileSync(new URL('docs/building/http-api.md', root), 'utf8').match(/```js\n(.*?)```/s)
     assert(code.trim().split('\n').length <= 10)
-    const address = `http://${NAME}:8080/documents/handbook/events?token=${token}`
+    const address = `http://${NAME}:8080/api/v1/documents/handbook/events?token=${token}`
     await ben.evaluate(`console.log = (...said) => { globalThis.said = said }\n${code.replace(/http:[^']*/, address)}`)
   },
 

@@ -22,7 +22,7 @@ await serve({
       'Templates/B.md': Buffer.from('<img src="p.gif">\n\n# End\n\n'),
       'Templates/p.gif': gif(2)
     })
-    const made = await fetch(`http://${address}/files?name=Vault.zip`, { method: 'POST', body, headers: { authorization: `Bearer ${token}` } })
+    const made = await fetch(`http://${address}/api/v1/imports?name=Vault.zip`, { method: 'POST', body, headers: { authorization: `Bearer ${token}` } })
     await ana.goto(`/#${token}`)
     assert.equal(made.status, 201)
     await ana.locator(`a[href$="${(await made.json()).id}"]`).click()

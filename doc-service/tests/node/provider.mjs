@@ -32,7 +32,7 @@ async function signIn ({ email }) {
     page = await visit(page.url, { method: 'POST', body: new URLSearchParams({ prompt, login: email, password: 'any' }) })
   }
   if (!page.ok) return await page.text()
-  const { name, role } = await (await visit(`${service}/access`)).json()
+  const { name, role } = await (await visit(`${service}/api/v1/access`)).json()
   return { page: new URL(page.url).pathname, name, role }
 }
 

@@ -445,7 +445,7 @@ const requests = {
     const late = await person('Dora')
     let answer
     const allowed = new Promise(resolve => { answer = resolve })
-    await late.routeWebSocket(/\/sheets\//, async socket => { await allowed; socket.connectToServer() })
+    await late.routeWebSocket(/\/view\?/, async socket => { await allowed; socket.connectToServer() })
     await late.goto(ADDRESS)
     await late.getByRole('grid').waitFor()
     await late.getByText('Opening…').waitFor()

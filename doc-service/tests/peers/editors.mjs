@@ -85,7 +85,7 @@ const scenarios = {
     await expect('h1: Menu', 'p: Tea still costs <b>3 euros</b> today.')
     await comment({ do: 'accept', thread: thread.id })
     await expect('h1: Menu', 'p: Tea still costs <b>3 pounds</b> today.')
-    const { at, length } = JSON.parse(await request('GET', `/${id}/comments`)).threads[0].place
+    const { at, length } = JSON.parse(await request('GET', `/${id}/comments`)).data[0].place
     assert.equal((await request('GET', `/${id}/content?as=text`)).slice(at, at + length), 'today')
   }
 }
@@ -135,7 +135,7 @@ const errors = []
 
 async function request (method, path, body, type = 'application/json') {
   const headers = { Authorization: `Bearer ${token}`, 'Content-Type': type }
-  const response = await fetch(`${urls[0]}/documents${path}`, { method, headers, body })
+  const response = await fetch(`${urls[0]}/api/v1/documents${path}`, { method, headers, body })
   const text = await response.text()
   assert(response.ok, `${method} ${path} ${body}: ${text}`)
   return text
@@ -143,7 +143,7 @@ async function request (method, path, body, type = 'application/json') {
 
 const post = async (path, body) => JSON.parse(await request('POST', path, JSON.stringify(body)))
 const put = (type, body, query = '') => request('PUT', `/${id}/content${query}`, body, type)
-const edit = (...commands) => post(`/${id}/edits`, commands)
+const edit = (...commands) => post(`/${id}/commands`, { commands })
 const create = async fields => { id = (await post('', { kind: 'text', ...fields })).id }
 const start = content => create({ content, editor }).then(() => open())
 const peer = (page, ...call) => page.evaluate(([method, value]) => window.peer[method](value), call)

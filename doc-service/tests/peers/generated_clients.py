@@ -16,7 +16,7 @@ from support import HERE, equal, node_client, run
 
 
 def test(client, services):
-    description = httpx.get(f"{services.urls[0]}/openapi.json")
+    description = httpx.get(f"{services.urls[0]}/api/v1/openapi.json")
     file = services.directory / "openapi.json"
     file.write_bytes(description.content)
     operations = {

@@ -63,11 +63,11 @@ def test(client, revision, services):
 def edits_beside_a_user(call, services):
     text = "# Plan\n\nTea on Monday"
     plan = call("create_document", kind="text", title="Plan", content=text)["id"]
-    eventually(lambda: [it["id"] for it in call("search", search="monday")["documents"]], [plan])
+    eventually(lambda: [it["id"] for it in call("search", search="monday")["data"]], [plan])
 
     # The agent has never written this document, so only the read can announce it.
     headers, notes = {"Authorization": f"Bearer {services.admin}"}, {"kind": "text", "id": "notes"}
-    httpx2.post(f"{services.urls[0]}/documents", headers=headers, json=notes).raise_for_status()
+    httpx2.post(f"{services.urls[0]}/api/v1/documents", headers=headers, json=notes).raise_for_status()
     first, second = (node_client("user", services.admin, url, "notes") for url in services.urls)
     with first as ana, second as ben:
         assert "Assistant" not in ana("collaborators") + ben("collaborators")
@@ -86,25 +86,25 @@ def edits_beside_a_user(call, services):
 
         thread = call("comment", plan, find="Monday", suggestion="Friday", text="Closed")["thread"]["id"]
         call("comment", plan, thread=thread, text="All day")
-        comments = call("comment", plan)["threads"][0]["comments"]
+        comments = call("comment", plan)["data"][0]["comments"]
         equal([it["text"] for it in comments], ["Closed", "All day"])
         equal({it["author"]["name"] for it in comments}, {"Assistant"})
 
         before_revert = call("revert_changes", plan, since=started_at)["undo"]
         eventually(lambda: ana("text"), text + " at noon")
-        eventually(lambda: "Assistant" in json.dumps(call("list_changes", plan)["versions"]), True)
-        runs = call("list_changes", plan, since=before_revert)["runs"]
+        eventually(lambda: "Assistant" in json.dumps(call("list_changes", plan)["data"]), True)
+        runs = call("list_changes", plan, base=before_revert)["runs"]
         equal({it["text"] for it in runs if it["change"] != "kept"}, {"Coffee", "Tea"})
 
 
 def updates_a_budget(call):
     budget = call("create_document", kind="sheet", title="Budget", content="Item,Cost\nRent,900\nTea,5")["id"]
     call("write_range", budget, range="Sheet1!A4", values=[["Total", "=SUM(B2:B3)"]])
-    table = call("describe_workbook", budget)["tables"][0]["name"]
+    table = call("describe_workbook", budget)["data"][0]["name"]
     records = [{"fields": {"Item": "Rent", "Cost": 950}}, {"fields": {"Item": "Jam", "Cost": 3}}]
     written = call("upsert_records", budget, table=table, key=["Item"], records=records)
     equal(written["added"], 1)
-    found = call("list_records", budget, table=table, filter={"Item": ["Rent", "Jam"]})["records"]
+    found = call("list_records", budget, table=table, filter={"Item": ["Rent", "Jam"]})["data"]
     equal([it["id"] for it in found], written["ids"])
     equal([{"fields": it["fields"]} for it in found], records)
     equal(call("read_range", budget, range="A5:B5")["values"], [["Total", 958]])

@@ -8,7 +8,7 @@ const [token, url] = process.argv.slice(2)
 
 async function request (status, method, path, body, type = 'application/json') {
   const headers = { Authorization: `Bearer ${token}`, 'Content-Type': type }
-  const response = await fetch(`${url}/documents${path}`, { method, headers, body })
+  const response = await fetch(`${url}/api/v1/documents${path}`, { method, headers, body })
   const bytes = Buffer.from(await response.arrayBuffer())
   assert.equal(response.status, status, `${method} ${path} ${body}: ${response.status} ${bytes}`)
   return bytes
@@ -28,7 +28,7 @@ for (const command of [
   { do: 'replace_block', find: 'cake', markdown: 'Jam' },
   { do: 'append_rich', markdown: 'Jam' },
   { do: 'append', text: 'Jam' }
-]) await request(422, 'POST', '/new/edits', JSON.stringify([command]))
+]) await request(422, 'POST', '/new/commands', JSON.stringify({ commands: [command] }))
 
 assert.match(String(await request(200, 'GET', '/new/content?as=text')), /Tea and cake/)
 Y.applyUpdate(stored, await request(200, 'GET', '/new/content?as=yjs'))

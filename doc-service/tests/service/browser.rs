@@ -63,7 +63,7 @@ fn users_can_collaborate_on_a_document_in_the_browser() {
     stage.service.start();
     let merged = ask("merged", json!({}));
     // The API returns the same content that users see.
-    let read = request(&stage.service, "GET", &format!("/documents/{id}?format=text"), None);
+    let read = request(&stage.service, "GET", &format!("/documents/{id}/content?as=text"), None);
     assert_eq!(json!(read.body), merged);
 
     ask("preview", json!({}));
@@ -101,7 +101,7 @@ fn users_can_collaborate_on_a_spreadsheet_in_the_browser() {
     does("typeOffline");
     stage.service.start();
     ["merged", "openSlowly", "phone", "monthlyChores"].into_iter().for_each(&mut does);
-    let csv = request(&stage.service, "GET", "/documents/budget?format=csv", None).body;
+    let csv = request(&stage.service, "GET", "/documents/budget/content?as=csv", None).body;
     assert!(csv.contains("40,Ben again!"), "{csv}");
     assert_eq!(people.call("faults", json!({})), json!([]));
 }
@@ -153,7 +153,7 @@ fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
         serde_json::from_str::<Value>(&answer.body).unwrap_or_default()
     };
     does("POST /documents", json!({ "kind": "text", "title": "Plan", "id": "plan" }));
-    does("POST /documents/plan/edits", json!([{ "do": "append", "text": "Monday" }]));
+    does("POST /documents/plan/commands", json!({ "commands": [{ "do": "append", "text": "Monday" }] }));
     does("POST /documents", json!({ "kind": "sheet", "title": "Costs", "id": "costs" }));
     does("PUT /documents/costs/values/A1", json!({ "values": [["tea"], ["cake"], ["milk"]] }));
     let member = does("POST /members", json!({ "name": "Ana", "role": "write", "program": true }));
@@ -162,20 +162,20 @@ fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
     ana.call("workOffline", json!({}));
     does("PUT /documents/costs/values/B1", json!({ "values": [["newer"]] }));
     let row = |what: &str, cell: &str| json!({ "do": what, "range": cell, "axis": "rows" });
-    does("POST /documents/costs/edits", json!([row("delete", "A2"), row("insert", "A1")]));
+    does("POST /documents/costs/commands", json!({ "commands": [row("delete", "A2"), row("insert", "A1")] }));
     ana.call("comeBack", json!({}));
-    let csv = admin.try_request("GET /documents/costs?format=csv", Value::Null).body;
+    let csv = admin.try_request("GET /documents/costs/content?as=csv", Value::Null).body;
     assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["tea,newer", "milk,"]);
     let listed = does("GET /documents/costs/conflicts", Value::Null);
-    let conflict = &listed["conflicts"][0];
+    let conflict = &listed["data"][0];
     assert_eq!(
         json!([listed["total"], conflict["cell"], conflict["deleted"], conflict["lost"]]),
         json!([1, "B3", "row", { "value": "4", "author": "Ana" }])
     );
     let resolve = json!([{ "do": "resolve_conflicts", "conflicts": [conflict["id"]], "keep": "lost" }]);
-    does("POST /documents/costs/edits", resolve);
+    does("POST /documents/costs/commands", json!({ "commands": resolve }));
     assert_eq!(does("GET /documents/costs/values/A3:B3", Value::Null)["values"], json!([["cake", 4]]));
-    assert_eq!(admin.try_request("GET /documents/plan?format=text", Value::Null).body, "Not Monday");
+    assert_eq!(admin.try_request("GET /documents/plan/content?as=text", Value::Null).body, "Not Monday");
     ana.call("getNewVersion", json!({}));
     does(&format!("DELETE /members/{}", member["member"]["id"].as_str().unwrap()), Value::Null);
     assert_eq!(ana.call("loseRight", json!({})), json!([]));

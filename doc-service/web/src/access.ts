@@ -1,5 +1,6 @@
 // The current user's permissions.
 
+import { documentPath } from './address'
 import { RequestError, request } from './api'
 import type { Access, AccessRole } from './generated/http'
 import { isOnlyInTab, storeToken, tokensFor, useToken } from './tokens'
@@ -57,9 +58,9 @@ async function storeBestToken(document: string, token: string, role: AccessRole,
 }
 
 async function fetchAccess(document: string, token: string | null): Promise<Access> {
-  const query = document === '' ? '' : `?document=${encodeURIComponent(document)}`
+  const path = document === '' ? '/access' : `${documentPath(document)}/access`
   try {
-    return await request<Access>('GET', `/access${query}`, { token })
+    return await request<Access>('GET', path, { token })
   } catch (error) {
     if (error instanceof RequestError && error.status === 404) return EVERYTHING
     throw error

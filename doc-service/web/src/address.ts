@@ -1,4 +1,6 @@
-// Document URLs.
+// URLs of documents and of the API.
+
+import { API_PREFIX } from './generated/constants'
 
 /**
  * The service's base path behind a proxy, such as `/docs`. Usually empty. All scripts are in `ROOT/assets/`.
@@ -33,9 +35,15 @@ export function encodePathId(id: string): string {
 /** Returns the path of a document's page. */
 export const pagePath = (id: string): string => PAGES + encodePathId(id)
 
-/** Returns a document's API path, relative to `ROOT`. An unescaped slash would start a subresource. */
+/** Returns a document's API path, without the API's prefix. An unescaped slash would start a subresource. */
 export const documentPath = (id: string): string => `/documents/${encodeURIComponent(id)}`
 
 /** Returns a WebSocket URL on the service. */
 export const socketUrl = (path: string): string =>
   `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${ROOT}${path}`
+
+/** Returns the URL of an API path such as `/documents`. */
+export const apiUrl = (path: string): string => ROOT + API_PREFIX + path
+
+/** Returns the WebSocket URL of an API path. */
+export const apiSocketUrl = (path: string): string => socketUrl(API_PREFIX + path)

@@ -1,9 +1,10 @@
 // Requests to the document service.
 
-import { ROOT } from './address'
-import { SILENCE_S_MAX } from './generated/constants'
-import type { ProblemDetails } from './generated/http'
+import { apiUrl, ROOT } from './address'
+import { PAGE_ITEMS_MAX, SILENCE_S_MAX } from './generated/constants'
+import type { ErrorCode, ProblemDetails } from './generated/http'
 import { messages } from './messages'
+import { errorMessage } from './messages/errors'
 import { SESSION, tokenFor } from './tokens'
 
 export type { Meta as DocumentInfo } from './generated/http'
@@ -12,9 +13,12 @@ export type { Meta as DocumentInfo } from './generated/http'
 export class RequestError extends Error {
   /** The HTTP status, or 0 if there was no response. */
   readonly status: number
-  constructor(status: number, reason: string) {
-    super(reason)
+  /** The cause, if the response came from the service. */
+  readonly code: ErrorCode | undefined
+  constructor(status: number, message: string, code?: ErrorCode) {
+    super(message)
     this.status = status
+    this.code = code
   }
 }
 
@@ -66,6 +70,24 @@ export async function request<T>(
   return await json<T>(await send(method, path, body, token, wait, { isPoll }))
 }
 
+/** One page of a list. */
+interface Page {
+  data: unknown[]
+  next_cursor: string | null
+}
+
+/** Reads all pages of a list. Returns the first response, with the items of all pages. */
+export async function requestAll<List extends Page>(path: string, options: Options = {}): Promise<List> {
+  const first = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_ITEMS_MAX}`
+  const list = await request<List>('GET', first, options)
+  while (list.next_cursor !== null) {
+    const page = await request<List>('GET', `${first}&cursor=${list.next_cursor}`, options)
+    list.data.push(...page.data)
+    list.next_cursor = page.next_cursor
+  }
+  return list
+}
+
 /** Reads a document as text. */
 export async function requestText(path: string, document: string): Promise<string> {
   return await (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work)).content.text()
@@ -101,12 +123,14 @@ async function send(
 ): Promise<ApiResponse> {
   const headers: Record<string, string> = {}
   if (token !== null && token !== SESSION) headers.authorization = `Bearer ${token}`
+  // The service limits its cookies to this path, which not every proxy reports.
+  if (ROOT !== '') headers['x-forwarded-prefix'] = ROOT
   const isFile = body instanceof Blob
   if (body !== undefined) headers['content-type'] = isFile ? 'application/octet-stream' : 'application/json'
   const sent = isFile ? body : body === undefined ? null : JSON.stringify(body)
-  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache }, wait, isPoll)
+  const answer = await exchange(apiUrl(path), { method, headers, body: sent, cache }, wait, isPoll)
   if (answer.status < 300) return answer
-  throw new RequestError(answer.status, await reason(answer))
+  throw await requestError(answer)
 }
 
 /**
@@ -140,21 +164,10 @@ async function exchange(address: string, options: RequestInit, wait: number, isP
 const json = async <T>({ status, content }: ApiResponse): Promise<T> =>
   (status === 204 ? null : JSON.parse(await content.text())) as T
 
-async function reason(answer: ApiResponse): Promise<string> {
-  const { error, code } = await json<ProblemDetails>(answer).catch((): Partial<ProblemDetails> => ({}))
-  switch (answer.status) {
-    case 401:
-      return messages.noToken
-    case 403:
-      return code === 'folder_access' ? messages.refused(error ?? '') : messages.notAllowed
-    case 404:
-      return messages.noDocument
-    case 502:
-    case 504:
-      return messages.unreachable
-    case 503:
-      // An object store outage affects only versions and the trash.
-      return error?.includes('object store') ? messages.refused(error) : messages.clusterAway
-  }
-  return messages.refused(error ?? String(answer.status))
+async function requestError(response: ApiResponse): Promise<RequestError> {
+  const { status } = response
+  const problem = await json<ProblemDetails | null>(response).catch(() => null)
+  if (typeof problem?.detail === 'string') return new RequestError(status, errorMessage(problem), problem.code)
+  // A proxy has responded instead of the service.
+  return new RequestError(status, status >= 502 ? messages.unreachable : messages.requestFailed(status))
 }

@@ -1,6 +1,6 @@
 // Change notifications from the service (`doc-service/src/api/http/changes.rs`). Polls while disconnected.
 
-import { socketUrl } from './address'
+import { apiSocketUrl } from './address'
 import { Socket } from './socket'
 import { protocolsFor, tokenFor } from './tokens'
 
@@ -56,7 +56,7 @@ class Watcher {
   }
 
   private connect(): void {
-    this.socket = new Socket(socketUrl(`/changes?${this.query}`), protocolsFor(tokenFor(this.id)))
+    this.socket = new Socket(apiSocketUrl(`/changes?${this.query}`), protocolsFor(tokenFor(this.id)))
     this.socket.onmessage = () => {
       this.isLive = true
       this.invalidate()

@@ -48,7 +48,7 @@ const openErrorHandler = (name: string) => (error: Error) =>
  */
 async function createDocuments(name: string, file: Blob, shownName = name): Promise<void> {
   const send = async (lossless: boolean): Promise<Partial<ImportedDocument>> => {
-    const made = await upload<Partial<ImportedDocument>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
+    const made = await upload<Partial<ImportedDocument>>(`/imports?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
     if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
     return made
   }
@@ -63,7 +63,7 @@ async function createDocuments(name: string, file: Blob, shownName = name): Prom
  */
 async function create(file: File, form: Partial<CsvDialect>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
-  const { id, not_kept: losses } = await upload<ImportedDocument>(`/files?${query.toString()}`, file)
+  const { id, not_kept: losses } = await upload<ImportedDocument>(`/imports?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
   if (Object.keys(losses).length === 0) return await show()
   openDialog(messages.files.opened(file.name), lossWarnings(losses), { label: messages.files.show, run: show })
@@ -75,7 +75,7 @@ async function openText(file: File): Promise<void> {
     const query = new URLSearchParams({ preview: 'true', locale: locale(), ...form })
     // The preview only needs the start of the file. Upload more than the service reads, so that it can find a
     // line ending.
-    return await upload<Preview>(`/files?${query.toString()}`, file.slice(0, 200_000))
+    return await upload<Preview>(`/imports?${query.toString()}`, file.slice(0, 200_000))
   }
   const first = await fetchPreview({})
   const table = h('table', {})
@@ -149,7 +149,7 @@ export async function saveFile({ id, title }: DocumentInfo, format: Format): Pro
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''
   const shown = ['bundle', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
   try {
-    const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}${shown}`, id)
+    const { content, notKept: losses } = await requestFile(`${documentPath(id)}/content?as=${format}${only}${shown}`, id)
     // Markdown is zipped together with its images. For plain text and code, the title already includes the
     // file extension.
     const ending = content.type === 'application/zip' ? 'zip' : format === 'bundle' ? 'md' : format

@@ -12,6 +12,7 @@ import { type Merge, Merges } from '../src/sheet/grid/merges'
 import { anchorLines } from '../src/sheet/grid/viewport'
 import { Model } from '../src/sheet/model'
 import { cellName, columnName, parseCellName, rangeName } from '../src/sheet/names'
+import { upgradeCommand } from '../src/sheet/sync/requests'
 import { rows } from './cases'
 
 /** A model that shows rows 10 and 11. A10 has a formula. */
@@ -68,7 +69,7 @@ test('cells are referenced by id when available', () => {
 test('cell content is never inferred from its displayed value', () => {
   const model = createModel()
   assert.equal(model.inputText([]), '=A1*3')
-  assert.equal(model.inputText([{ do: 'type', sheet: 's0', at: ['r9', 'c0'], text: 'new' }]), 'new')
+  assert.equal(model.inputText([{ do: 'type', sheet: 's0', cell: ['r9', 'c0'], text: 'new' }]), 'new')
   assert.equal(model.inputText([{ do: 'undo' }]), null)
 })
 
@@ -128,4 +129,11 @@ test('the viewport follows rows inserted above it, but not rows inserted inside 
     return shift() / model.rows.size(0)
   }
   assert.deepEqual([shiftAfter('r7', 'r8', 'r9', 'r10'), shiftAfter('r9', 'new', 'r10'), shiftAfter('r10', 'r9')], [2, 0, 0])
+})
+
+test('commands queued by an earlier version are upgraded', () => {
+  const stored = JSON.parse('{"do":"type","sheet":"s0","at":["r1","c0"],"text":"tea","seen":"x"}')
+  const upgraded = upgradeCommand(stored)
+  assert.deepEqual(upgraded, { do: 'type', sheet: 's0', cell: ['r1', 'c0'], text: 'tea', seen: 'x' })
+  assert.deepEqual(upgradeCommand(upgraded), upgraded)
 })

@@ -45,6 +45,8 @@ pub struct RepairReport {
     pub left: Vec<Damage>,
     /// The slot and bytes of each readable mutation that was discarded. Their keys may be stale.
     pub discarded: Vec<(Slot, Vec<u8>)>,
+    /// Whether salvaging a range lost any writes.
+    pub has_lost_writes: bool,
 }
 
 /// Returns the slots of a range, such as `1024-2047`.
@@ -119,7 +121,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     }
     let left = damaged_ranges(&layout)?;
     if left.is_empty() || matches!(remedy, RepairMode::Lossless) {
-        return Ok(RepairReport { notes, left, discarded });
+        return Ok(RepairReport { notes, left, discarded, has_lost_writes: false });
     }
     write_id(&layout)?;
     let ranges: Vec<usize> = left.iter().filter_map(|damage| damage.range).collect();
@@ -129,23 +131,25 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         recover(&layout.clone().with_skipped(&ranges), true, &())?;
         clear_history(&layout)?;
     }
+    let mut has_lost_writes = false;
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
             RepairMode::Cut(slot_of) => {
                 // The marker comes first, in case the repair is interrupted.
                 let is_new = mark_loss(dir, range)?;
-                let done = salvage::salvage_valid_records(&layout.range(range), slot_of, &mut discarded)?;
-                if is_new && done == salvage::NOTHING_LOST {
+                let lost = salvage::salvage_valid_records(&layout.range(range), slot_of, &mut discarded)?;
+                if is_new && lost.is_empty() {
                     disk::remove(&loss_marker(dir, range))?;
                 }
-                done
+                has_lost_writes |= !lost.is_empty();
+                salvage::describe(&lost)
             }
             _ => salvage::mark_for_resync(&layout.range(range))
                 .map(|()| "They will be restored from another node.".into())?,
         };
         notes.push(format!("{damage}. {done}"));
     }
-    Ok(RepairReport { notes, left: damaged_ranges(&layout)?, discarded })
+    Ok(RepairReport { notes, left: damaged_ranges(&layout)?, discarded, has_lost_writes })
 }
 
 /// Creates a range's [`loss_marker`]. Returns false if it already exists.

@@ -21,8 +21,6 @@ use crate::log::reader::walk;
 use crate::manifest::{InstallError, Manifest};
 use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, valid_payload};
 
-pub(super) const NOTHING_LOST: &str = "No data was lost.";
-
 const BASE_LOST: &str = "everything written before their last rewrite";
 
 /// Backs up a file, if it exists, under a name that the store ignores.
@@ -44,12 +42,12 @@ pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
 }
 
 /// Keeps the valid records of the base file and the mutations that can safely be replayed. Adds the other
-/// readable mutations to `discarded`, and returns a description of what was lost.
+/// readable mutations to `discarded`, and returns a description of each loss.
 pub(super) fn salvage_valid_records(
     folder: &RangeDir,
     slot_of: SlotOf,
     discarded: &mut Vec<LostMutation>,
-) -> Result<String, Error> {
+) -> Result<Vec<String>, Error> {
     let number = back_up_range(folder)?;
     let known =
         Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_log_files(folder, it).is_ok());
@@ -65,7 +63,7 @@ pub(super) fn salvage_valid_records(
         let is_complete = manifest.base.is_some() || manifest.start == 0;
         lost.extend((!is_complete).then(|| BASE_LOST.to_owned()));
         lost.extend(rebuild_log(folder, &mut manifest, (number, cuts), slot_of, discarded)?);
-        return install(folder, &manifest).map(|()| describe(&lost));
+        return install(folder, &manifest).map(|()| lost);
     }
     let reached = std::mem::take(&mut manifest.reaches);
     let (mut end, bytes) = truncate_log(folder, &manifest)?;
@@ -93,11 +91,12 @@ pub(super) fn salvage_valid_records(
         (manifest.start, manifest.logs) = (end, vec![number + 1]);
     }
     install(folder, &Manifest { reaches: end, ..manifest })?;
-    Ok(describe(&lost))
+    Ok(lost)
 }
 
-fn describe(lost: &[String]) -> String {
-    if lost.is_empty() { NOTHING_LOST.to_owned() } else { format!("Lost: {}.", lost.join("; ")) }
+/// Describes the losses for the operator.
+pub(super) fn describe(lost: &[String]) -> String {
+    if lost.is_empty() { "No data was lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) }
 }
 
 /// Backs up all of a range's files. Returns an unused file number.

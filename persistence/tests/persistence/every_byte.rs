@@ -202,6 +202,7 @@ fn bit_flip_in_any_file_can_be_repaired() {
         let mut state = keyspace.state();
         assert_eq!(state.remove(&slot(5_000)), Some(vec![7, 8]), "{what}");
         let tells_loss = repaired.notes.iter().any(|note| note.contains("Lost: "));
+        assert_eq!(repaired.has_lost_writes, tells_loss);
         assert_eq!(tells_loss, state != whole, "{what}: {repaired:?}");
         assert!(state == whole || what.contains("base"), "{what}: {state:?}");
         assert!(!tells_loss || !(what.contains("manifest") || what.ends_with("@3")), "{what}");

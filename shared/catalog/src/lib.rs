@@ -9,7 +9,7 @@ use rustidocs_document::catalog::{Meta, MetaLookup, Search};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::time::{Duration, now_ms};
 use shared::limits::DOCUMENTS_LISTED_MAX;
-use shared::names::{DocumentId, QUARANTINED_FIELD, workspace_key};
+use shared::names::{DocumentId, QUARANTINED_FIELD, metadata_changes_key, workspace_key};
 use shared::resp::Value;
 
 /// How long a deleted document's tombstone is kept. A client that was offline for less than this time cannot
@@ -206,29 +206,35 @@ impl Catalog {
         Err(ClientError::Deadline("too many concurrent writes to this document".into()))
     }
 
-    /// Renames a document. Renaming counts as a modification, so the document moves to the top of the list.
+    /// Renames a document.
     ///
     /// # Errors
     ///
     /// Returns the same errors as [`Catalog::set`].
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
-        let now = now_ms();
         if let MetaLookup::Document(meta) = self.find(id).await?
-            && self
-                .set(
-                    id,
-                    &[
-                        ("title", title),
-                        ("former_paths", &meta.paths_after_move()),
-                        ("modified", &now.to_string()),
-                    ],
-                )
-                .await?
+            && self.set(id, &[("title", title), ("former_paths", &meta.paths_after_move())]).await?
         {
-            self.upsert_listing(id, &meta.workspace, now).await?;
+            self.record_metadata_change(&meta).await?;
             self.notify(id, &meta.workspace);
         }
         Ok(())
+    }
+
+    /// Makes the search indexes read a document's metadata again. Its `modified` time and its place in the
+    /// list do not change, because they describe the content.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects a command.
+    pub async fn record_metadata_change(&self, meta: &Meta) -> Result<(), ClientError> {
+        let key = metadata_changes_key(&meta.workspace);
+        let id = meta.id.as_str();
+        let set_time = Command::new("ZADD").key(&key).arg("GT").arg(now_ms().to_string()).arg(id);
+        self.client.call(set_time.idempotent()).await?;
+        // Two changes in the same millisecond must have different scores. Repeating this does no harm.
+        let advance = Command::new("ZINCRBY").key(&key).arg("1").arg(id);
+        self.client.call(advance.idempotent()).await.map(drop)
     }
 
     /// Deletes a document and leaves a temporary tombstone, so that clients that still have it open cannot
@@ -269,8 +275,9 @@ impl Catalog {
             }
             deleted => _ = deleted?,
         }
-        let unlist = Command::new("ZREM").key(workspace_key(workspace)).arg(id.as_str()).idempotent();
-        self.client.call(unlist).await?;
+        for list in [workspace_key(workspace), metadata_changes_key(workspace)] {
+            self.client.call(Command::new("ZREM").key(list).arg(id.as_str()).idempotent()).await?;
+        }
         self.notify(id, workspace);
         Ok(())
     }

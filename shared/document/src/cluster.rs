@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::api::Timestamp;
+
 /// The state of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterReport {
@@ -11,8 +13,8 @@ pub struct ClusterReport {
     /// Explains why the loss of a machine would cause an outage. `None` if the cluster can survive the loss
     /// of any single machine.
     pub risk: Option<String>,
-    /// Time of the last complete backup in Unix milliseconds.
-    pub last_backup: Option<u64>,
+    /// Time of the last complete backup.
+    pub last_backup: Option<Timestamp>,
     /// Current problems. Causes are listed before their effects.
     #[serde(default)]
     pub problems: Vec<Problem>,

@@ -23,6 +23,7 @@
 //! - [`rich`]: Tiptap, BlockNote and Lexical documents as ProseMirror JSON, HTML and Markdown.
 //! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list. [`cluster`]: the
 //!   machines that store the documents.
+//! - [`api`]: pages and times, as the API sends them.
 //! - [`undo`]: per-author undo. [`history`]: attribution, restore and revert.
 //! - [`roots`]: root type names. [`other_roots`]: data outside the text or sheets.
 //!
@@ -32,6 +33,7 @@
 //! consistent with the known edits and whether it must wait for others. yrs then applies it under
 //! `catch_unwind`, and the desktop app receives the changes as deltas.
 
+pub mod api;
 pub mod catalog;
 pub mod cluster;
 pub mod guard;

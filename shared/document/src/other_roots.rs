@@ -5,7 +5,7 @@
 //! keys, formatting and values in `content`, or children of a spreadsheet map.
 
 use serde::Serialize;
-use shared::limits::{ROOT_NAME_CHARS_MAX, ROOT_USUAL_BYTES_MAX, ROOTS_LISTED_MAX, UPDATE_CLIENTS_MAX};
+use shared::limits::{ROOT_NAME_CHARS_MAX, ROOT_USUAL_BYTES_MAX, UPDATE_CLIENTS_MAX};
 
 use super::DocumentKind;
 use super::guard::{Items, Lists};
@@ -17,7 +17,7 @@ use super::update::{UpdateValidationError, write_deletes};
 /// A document's additional root types.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct OtherRoots {
-    /// The largest roots, up to [`ROOTS_LISTED_MAX`], largest first.
+    /// The roots, largest first.
     pub roots: Vec<OtherRoot>,
     /// Total number of roots.
     pub count: usize,
@@ -55,7 +55,6 @@ pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, UpdateVal
     let mut roots: Vec<_> = find(kind, &lists, &items).map(|found| found.root).collect();
     let (count, bytes) = (roots.len(), roots.iter().map(|root| root.bytes).sum());
     roots.sort_by_key(|root| std::cmp::Reverse(root.bytes));
-    roots.truncate(ROOTS_LISTED_MAX);
     Ok(OtherRoots { roots, count, bytes, has_own_content: has_own_content(kind, &items) })
 }
 

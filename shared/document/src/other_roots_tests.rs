@@ -98,15 +98,15 @@ fn title_and_basic_formatting_do_not_count_as_extra_data() {
 }
 
 #[test]
-fn all_root_types_are_removed_even_if_the_listing_is_truncated() {
+fn all_root_types_are_removed_even_if_their_names_are_truncated() {
     let long = format!("\u{202E}a\n{}", "n".repeat(1_000));
     let many = build_update(2, |txn| {
         txn.get_or_insert_text(long.as_str()).push(txn, "x");
-        (0..ROOTS_LISTED_MAX).for_each(|at| txn.get_or_insert_text(at.to_string()).push(txn, "x"));
+        (0..100).for_each(|at| txn.get_or_insert_text(at.to_string()).push(txn, "x"));
     });
     let mut document = merge_updates(DocumentKind::Text, &[text_update(), many]);
     let found = list_roots(&document);
-    assert_eq!((found.roots.len(), found.count), (ROOTS_LISTED_MAX, ROOTS_LISTED_MAX + 1));
+    assert_eq!((found.roots.len(), found.count), (101, 101));
     assert_eq!(found.roots[0].name, format!("a{}…", "n".repeat(ROOT_NAME_CHARS_MAX - 1)));
     remove(&mut document, None);
     assert_eq!(list_roots(&document).count, 0);

@@ -1,27 +1,31 @@
-//! Editor commands. In JSON, a command is an object whose `do` field selects the operation: `{"do": "type",
-//! "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
+//! The public commands. In JSON, a command is an object whose `do` field selects the operation:
+//! `{"do": "type", "sheet": "Prices", "cell": "B7", "text": "=B6*2"}`.
+//!
+//! A command states a result, so it never toggles and never depends on a selection. A field has the same
+//! meaning in every command (`docs/building/api-conventions.md`).
 
 use rustidocs_sheet::chart::ChartOptions;
 use rustidocs_sheet::conflict::ConflictSide;
 use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::style::rules::Test;
-use rustidocs_sheet::{
-    Axis, ChartKind, DataLayout, PasteMode, SheetChange, Stacking, Style, StyleChange, Workbook,
-};
+use rustidocs_sheet::{Axis, ChartKind, DataLayout, PasteMode, SheetChange, Stacking, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::draft::Draft;
-use crate::records::RecordBatch;
-use crate::reference::{CellRef, RangeRef, SheetScope};
-use crate::table_command::TableOperation;
-use crate::values::CellValue;
+use crate::gesture::Gesture;
+use crate::records::{self, RecordBatch};
+use crate::reference::{CellRef, ColumnRef, RangeRef, SheetScope};
+use crate::style::CellStyle;
+use crate::table_command::{FilterBy, SortBy};
+use crate::values::{CellValue, Rendering};
 
 /// One request to the editor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct Command {
-    /// Sheet id or name. Defaults to the first sheet.
+    /// The name of the sheet. Defaults to the sheet that `range` or `cell` refers to, or else to the first
+    /// sheet.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub sheet: String,
     /// The operation.
@@ -35,14 +39,24 @@ pub struct Command {
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Operation {
     /// Enters text in a cell. It may be parsed as a number, date or formula.
-    Type { at: CellRef, text: String },
+    Type {
+        // A web app from an earlier version, or its offline queue, can still send `at`.
+        #[serde(alias = "at")]
+        cell: CellRef,
+        text: String,
+    },
     /// Enters rows of values, starting at the first cell of a range. A multi-cell range must be large enough
-    /// to hold them. Strings are parsed as if typed, unless `raw` is true.
+    /// to hold them. Strings are parsed as if typed, unless `raw` is true. If the values were read from these
+    /// cells, set `as` to the form in which they were read: cells that still read the same are left
+    /// unchanged.
     SetValues {
         range: RangeRef,
         values: Vec<Vec<CellValue>>,
         #[serde(default)]
         raw: bool,
+        #[serde(rename = "as")]
+        #[ts(optional)]
+        rendering: Option<Rendering>,
     },
     /// Appends rows of values to a list, above its totals. `table` is required if the sheet has several
     /// lists.
@@ -74,26 +88,24 @@ pub enum Operation {
     DeleteRecords { table: String, ids: Vec<String> },
     /// Clears cells.
     Clear { range: RangeRef },
-    /// Toggles bold, based on whether the active cell is currently bold.
-    Bold { range: RangeRef },
-    /// Toggles italic.
-    Italic { range: RangeRef },
-    /// Toggles underline.
-    Underline { range: RangeRef },
-    /// Toggles strikethrough.
-    Strike { range: RangeRef },
-    /// Changes cell formatting, for example `{"fill": "#fbd3d3"}`.
-    Format { range: RangeRef, change: StyleChange },
+    /// Sets cell formatting, for example `{"bold": true, "fill": "#fbd3d3"}`.
+    Format { range: RangeRef, style: Box<CellStyle> },
     /// Merges cells, keeping the first value.
     Merge { range: RangeRef },
     /// Unmerges all merged cells that overlap a range.
     Unmerge { range: RangeRef },
-    /// Adds a conditional format. `values` contains the thresholds for the condition, as the user typed them.
-    AddRule { range: RangeRef, test: Test, values: Vec<String>, style: Box<Style> },
+    /// Adds a conditional format. `operands` are the values that `test` compares with, parsed as if typed.
+    AddRule { range: RangeRef, test: Test, operands: Vec<String>, style: Box<CellStyle> },
     /// Removes the conditional format with this id.
     RemoveRule { rule: String },
-    /// Fills a range with copies of its first row or column.
-    Fill { range: RangeRef, axis: Axis },
+    /// Extends the series in `from` across a range that includes it, or repeats its cells if `repeat` is
+    /// true.
+    Autofill {
+        from: RangeRef,
+        range: RangeRef,
+        #[serde(default)]
+        repeat: bool,
+    },
     /// Inserts as many rows or columns as the range spans, immediately before the range.
     Insert { range: RangeRef, axis: Axis },
     /// Deletes the rows or columns of a range.
@@ -104,8 +116,25 @@ pub enum Operation {
     Show { range: RangeRef, axis: Axis },
     /// Sets row height or column width.
     Resize { range: RangeRef, axis: Axis, pixels: f64 },
+    /// Moves the rows or columns of a range to just before those of the range `before`.
+    Move { range: RangeRef, axis: Axis, before: RangeRef },
+    /// Sets how many leading rows and columns are frozen. An omitted number is left unchanged.
+    Freeze {
+        #[ts(optional)]
+        rows: Option<usize>,
+        #[ts(optional)]
+        cols: Option<usize>,
+    },
+    /// Adds a level of grouping to rows or columns.
+    Group { range: RangeRef, axis: Axis },
+    /// Removes the innermost level of grouping from rows or columns.
+    Ungroup { range: RangeRef, axis: Axis },
+    /// Collapses the group that contains these rows or columns.
+    Collapse { range: RangeRef, axis: Axis },
+    /// Expands the group that contains these rows or columns.
+    Expand { range: RangeRef, axis: Axis },
     /// Sets the current user's entry in a cell's note. An empty string removes the entry.
-    Note { at: CellRef, text: String },
+    Note { cell: CellRef, text: String },
     /// Deletes the notes in a range.
     DeleteNotes { range: RangeRef },
     /// Adds a drop-down list to cells. `source` is a comma-separated list, a range such as `=A1:A9`, or empty
@@ -117,24 +146,28 @@ pub enum Operation {
         #[serde(default)]
         strict: bool,
     },
-    /// Defines a new name for a range.
-    NameCells { range: RangeRef, name: String },
     /// Defines a name as a formula. An empty formula removes the name.
     DefineName { name: String, formula: String },
-    /// Replaces text in all visible cells, or only in the cell `at`.
+    /// Replaces text in all visible cells, or only in `cell`.
     Replace {
         #[serde(flatten)]
         query: SearchQuery,
         with: String,
         #[ts(optional)]
-        at: Option<CellRef>,
+        cell: Option<CellRef>,
     },
-    /// Adds a sheet at the end.
-    AddSheet,
-    /// Inserts a copy of the sheet after it.
-    DuplicateSheet,
+    /// Adds a sheet at the end. Without a `name`, an unused one is chosen.
+    AddSheet {
+        #[ts(optional)]
+        name: Option<String>,
+    },
+    /// Inserts a copy of the sheet after it. Without a `name`, an unused one is chosen.
+    DuplicateSheet {
+        #[ts(optional)]
+        name: Option<String>,
+    },
     /// Moves the sheet to a zero-based position among all sheets, including hidden ones.
-    MoveSheet { to: usize },
+    MoveSheet { position: usize },
     /// Renames the sheet.
     RenameSheet { name: String },
     /// Deletes the sheet.
@@ -143,11 +176,33 @@ pub enum Operation {
     ChangeSheet { change: SheetChange },
     /// Creates a table from a range, or from the region around a single cell. The first row is the header.
     MakeTable { range: RangeRef },
-    /// Freezes the rows above a cell and the columns to its left. At A1, freezes the first row. If any rows
-    /// or columns are already frozen, unfreezes them instead.
-    FreezePanes { at: CellRef },
-    /// Lays out the sheet's pages for printing.
-    Print,
+    /// Sorts the table around a range, or only the range's rows if it has several. If `header` is true, the
+    /// first row stays in place. If it is omitted, the header row is detected automatically.
+    Sort {
+        range: RangeRef,
+        by: Vec<SortBy>,
+        #[ts(optional)]
+        header: Option<bool>,
+    },
+    /// Removes the rows of a table that repeat an earlier row in `columns`, or in all columns by default.
+    /// Case is ignored. Rows are kept if those columns are all blank or contain an error. `range` and
+    /// `header` are as for sorting.
+    RemoveDuplicates {
+        range: RangeRef,
+        #[serde(default)]
+        columns: Vec<ColumnRef>,
+        #[ts(optional)]
+        header: Option<bool>,
+    },
+    /// Filters the table around a range for all users, replacing the sheet's filter. The first row is the
+    /// header.
+    SetFilter {
+        range: RangeRef,
+        #[serde(default)]
+        by: Vec<FilterBy>,
+    },
+    /// Removes the sheet's filter.
+    RemoveFilter,
     /// Inserts a chart for a range, or for the table around a single cell. `more` lists additional,
     /// non-adjacent ranges.
     InsertChart {
@@ -166,18 +221,8 @@ pub enum Operation {
     DeleteChart { chart: String },
     /// Resolves the conflicts with the given ids by keeping one of the conflicting versions.
     ResolveConflicts { conflicts: Vec<String>, keep: ConflictSide },
-    /// Undoes the user's last command.
-    Undo,
-    /// Redoes the last undone command.
-    Redo,
-    /// Copies cells. If `cut` is true, the cells are moved when they are pasted.
-    Copy {
-        range: RangeRef,
-        #[serde(default)]
-        cut: bool,
-    },
-    /// Pastes into the sheet. Uses the cells the user last copied if they match `text`, and otherwise falls
-    /// back to the tables in `html`, then to `text`.
+    /// Enters the tables in `html`, or else the tab-separated `text`. In the apps, the cells that the user
+    /// last copied take precedence if they match `text`.
     Paste {
         range: RangeRef,
         text: String,
@@ -195,8 +240,9 @@ pub enum Operation {
         #[ts(optional)]
         from_sheet: Option<String>,
     },
-    /// An operation on a table or on entire rows and columns, selected by `what`.
-    Table(TableOperation),
+    /// A command that only the apps can send.
+    #[serde(skip)]
+    Gesture(Gesture),
 }
 
 /// Changes to a chart. Omitted fields are left unchanged.
@@ -212,7 +258,7 @@ pub struct ChartUpdate {
     /// New data layout.
     pub layout: Option<DataLayout>,
     /// New cell for the top-left corner.
-    pub at: Option<CellRef>,
+    pub cell: Option<CellRef>,
     /// New width and height in pixels.
     pub size: Option<[u32; 2]>,
     /// New series stacking mode.
@@ -231,21 +277,71 @@ impl Operation {
     /// personal filters.
     pub fn is_edit(&self) -> bool {
         match self {
-            Operation::Copy { .. } | Operation::Print => false,
-            Operation::Table(table) => !table.is_filter(),
+            Operation::Gesture(Gesture::Copy { .. } | Gesture::Print) => false,
+            Operation::Gesture(gesture) => !gesture.is_filter(),
             _ => true,
         }
     }
 
-    /// Returns true if the outcome depends on formula results, in which case the caller must wait for
+    /// Returns true if the outcome always depends on formula results, in which case the caller must wait for
     /// recalculation to finish.
     pub fn needs_values(&self) -> bool {
-        use TableOperation::{RemoveDuplicates, Sort};
-        !self.is_edit()
-            || matches!(
-                self,
-                Operation::Table(Sort { .. } | RemoveDuplicates { .. }) | Operation::UpsertRecords { .. }
-            )
+        match self {
+            Operation::Sort { .. }
+            | Operation::RemoveDuplicates { .. }
+            | Operation::SetFilter { .. }
+            | Operation::UpsertRecords { .. }
+            | Operation::Gesture(Gesture::QuickSort { .. }) => true,
+            Operation::SetValues { rendering, .. }
+            | Operation::UpdateRecords { batch: RecordBatch { rendering, .. }, .. } => {
+                rendering.is_some_and(Rendering::shows_results)
+            }
+            _ => !self.is_edit(),
+        }
+    }
+
+    /// Returns the range that a public command applies to.
+    pub(crate) fn range_mut(&mut self) -> Option<&mut RangeRef> {
+        match self {
+            Operation::SetValues { range, .. }
+            | Operation::Clear { range }
+            | Operation::Format { range, .. }
+            | Operation::Merge { range }
+            | Operation::Unmerge { range }
+            | Operation::AddRule { range, .. }
+            | Operation::Autofill { range, .. }
+            | Operation::Insert { range, .. }
+            | Operation::Delete { range, .. }
+            | Operation::Hide { range, .. }
+            | Operation::Show { range, .. }
+            | Operation::Resize { range, .. }
+            | Operation::Move { range, .. }
+            | Operation::Group { range, .. }
+            | Operation::Ungroup { range, .. }
+            | Operation::Collapse { range, .. }
+            | Operation::Expand { range, .. }
+            | Operation::DeleteNotes { range }
+            | Operation::Validate { range, .. }
+            | Operation::MakeTable { range }
+            | Operation::Sort { range, .. }
+            | Operation::RemoveDuplicates { range, .. }
+            | Operation::SetFilter { range, .. }
+            | Operation::InsertChart { range, .. }
+            | Operation::Paste { range, .. }
+            | Operation::PaintFormat { range, .. } => Some(range),
+            Operation::ChangeChart { change, .. } => change.range.as_mut(),
+            _ => None,
+        }
+    }
+
+    /// Returns the cell that a public command applies to.
+    pub(crate) fn cell(&self) -> Option<&CellRef> {
+        match self {
+            Operation::Type { cell, .. } | Operation::Note { cell, .. } => Some(cell),
+            Operation::Replace { cell, .. } => cell.as_ref(),
+            Operation::ChangeChart { change, .. } => change.cell.as_ref(),
+            _ => None,
+        }
     }
 
     /// Returns the operation's formula, if any. Its references depend on the cell layout.
@@ -254,8 +350,8 @@ impl Operation {
             Operation::Type { text, .. }
             | Operation::DefineName { formula: text, .. }
             | Operation::Validate { source: text, .. } => text.starts_with('=').then_some(text),
-            Operation::AddRule { test: Test::Formula, values, .. } => {
-                values.first_mut().filter(|text| text.starts_with('='))
+            Operation::AddRule { test: Test::Formula, operands, .. } => {
+                operands.first_mut().filter(|text| text.starts_with('='))
             }
             _ => None,
         }
@@ -263,6 +359,21 @@ impl Operation {
 }
 
 impl Command {
+    /// Returns true if the outcome depends on formula results in this workbook. This covers more commands
+    /// than [`Operation::needs_values`].
+    pub fn needs_values_in(&self, workbook: &Workbook) -> bool {
+        // A drop-down list may take its options from formulas.
+        if self.operation.needs_values() || workbook.has_validations() {
+            return true;
+        }
+        match (&self.operation, SheetScope::new(workbook, &self.sheet)) {
+            (Operation::UpdateRecords { table, batch }, Ok(scope)) => {
+                batch.rendering.is_none() && records::updates_formula(&scope, table, batch)
+            }
+            _ => false,
+        }
+    }
+
     /// Adjusts the references in the command's formula. They were written against the cell layout in `seen`,
     /// and other users may have moved cells since then.
     pub fn rebase(&mut self, seen: &Workbook, now: &Workbook) {

@@ -76,7 +76,8 @@ impl Prefix {
     fn parse(text: &str, workbook: &Workbook, home: &str) -> Option<Prefix> {
         let is_quoted = text.matches('"').count() % 2 == 1;
         let (whole, quote) = text.split_at(text.rfind('"').filter(|_| is_quoted).unwrap_or(text.len()));
-        let (stored, open) = (formula::to_stored(whole, workbook, home).ok()?, formula::check(whole).ok()?);
+        let stored = formula::to_stored(whole, workbook, home).ok()?;
+        let open = formula::check(whole).ok()?;
         Some(Prefix { stored, open, quote: quote.to_owned() })
     }
 

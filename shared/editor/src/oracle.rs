@@ -106,10 +106,10 @@ impl ListEditor {
         let total = if list == PriceListKind::TableWithoutFormulas { "" } else { "=SUM(B2:B7)" };
         let requests = [
             json!({"do": "paste", "range": "A1", "text": text}),
-            json!({"do": "type", "at": if list == PriceListKind::Plain { "B8" } else { "G1" }, "text": total}),
+            json!({"do": "type", "cell": if list == PriceListKind::Plain { "B8" } else { "G1" }, "text": total}),
             json!({"do": "name_cells", "range": "B2:B7", "name": "Prices"}),
             json!({"do": "insert_chart", "range": "A1:B7"}),
-            json!({"do": "add_rule", "range": "B2:B7", "test": "greater", "values": ["3"], "style": {}}),
+            json!({"do": "add_rule", "range": "B2:B7", "test": "greater", "operands": ["3"], "style": {}}),
             if list != PriceListKind::Plain {
                 json!({"do": "make_table", "range": "A1:D7"})
             } else {
@@ -161,7 +161,7 @@ impl ListEditor {
     fn run(&mut self, mut request: Value) -> Result<CommandOutcome, CommandRejection> {
         self.trace.push(request.to_string());
         request["sheet"] = request["sheet"].as_str().unwrap_or(FIRST_SHEET).into();
-        let command = serde_json::from_value(request).unwrap();
+        let command = crate::Command::from_app(&request).unwrap();
         let outcome = apply(&mut self.document, &Values::default(), &mut self.user, command)?;
         self.outbox.extend(outcome.edit.updates.iter().cloned());
         Ok(outcome)
@@ -198,7 +198,7 @@ impl ListEditor {
             fields
         };
         let mut request = match name {
-            "type" => return reprices(json!({"do": name, "at": cell, "text": price.to_string()})),
+            "type" => return reprices(json!({"do": name, "cell": cell, "text": price.to_string()})),
             "paste" => return reprices(json!({"do": name, "range": cell, "text": price.to_string()})),
             "paste_transposed" => {
                 let (range, text) = (format!("A{mine}"), format!("{record}\n{price}"));
@@ -218,7 +218,7 @@ impl ListEditor {
             // The user enters one of their records again, at another price.
             "remove_duplicates" => {
                 let again = json!({"do": "append_rows", "values": [[record, price], [new, price]]});
-                return adds(vec![again, json!({"do": "table", "what": name, "range": "A1", "by": ["A"]})]);
+                return adds(vec![again, json!({"do": name, "range": "A1", "columns": ["A"]})]);
             }
             // Only one user fills the next free row.
             "set_values" if is_table && user == 0 => return adds(vec![enter(last + 1)]),
@@ -244,8 +244,7 @@ impl ListEditor {
             }
             "insert_after" => {
                 let row = any.min(last - 1);
-                let request =
-                    json!({"do": "table", "what": name, "range": format!("A{row}"), "axis": "rows"});
+                let request = json!({"do": name, "range": format!("A{row}"), "axis": "rows"});
                 return adds(vec![request, enter(row + 1)]);
             }
             "delete" if own.len() > 1 => {
@@ -257,11 +256,20 @@ impl ListEditor {
             // Undo and redo are exercised separately, after the other commands.
             "delete" | "delete_records" | "undo" | "redo" => return (Vec::new(), Intent::Nothing),
             "sort" => {
-                let by = json!([{"col": self.pick(&["A", "B"]), "down": self.pick(&[true, false])}]);
+                let by = json!([{"column": self.pick(&["A", "B"]), "descending": self.pick(&[true, false])}]);
                 let range = format!("A{}:D{last}", self.pick(&[first, first, first + 1]));
-                json!({"what": name, "range": range, "by": by, "header": false})
+                json!({"range": range, "by": by, "header": false})
             }
-            "move" => json!({"what": name, "range": cell, "axis": "rows", "to": self.pick(&[any - 1, any])}),
+            "quick_sort" => {
+                let range = format!("A{first}:D{last}");
+                json!({"range": range, "descending": self.pick(&[true, false])})
+            }
+            "move" => {
+                let before = format!("A{}", self.pick(&[any, any + 1]));
+                json!({"range": cell, "axis": "rows", "before": before})
+            }
+            "step" if mine < last => json!({"range": cell, "axis": "rows"}),
+            "step" => json!({"range": cell, "axis": "rows", "back": true}),
             "define_name" => {
                 json!({"name": format!("Prices_{user}_{}", self.added), "formula": format!("={prices}")})
             }
@@ -269,8 +277,9 @@ impl ListEditor {
             "bold" | "italic" | "underline" | "strike" | "unmerge" | "delete_notes" | "copy" => {
                 on_prices(json!({}))
             }
-            "format" => on_prices(json!({"change": {"fill": "#fbd3d3"}})),
-            "add_rule" => on_prices(json!({"test": "less", "values": ["3"], "style": {}})),
+            "format" => on_prices(json!({"style": {"fill": "#fbd3d3", "bold": true}})),
+            "indent" => on_prices(json!({"increase": true})),
+            "add_rule" => on_prices(json!({"test": "less", "operands": ["3"], "style": {}})),
             "choices" => on_prices(json!({"source": "1, 2"})),
             "insert_chart" => json!({"range": format!("A1:B{last}")}),
             "change_chart" | "delete_chart" => {
@@ -280,27 +289,28 @@ impl ListEditor {
             }
             "remove_rule" => json!({"rule": rule}),
             "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
-            "note" | "freeze_panes" => json!({"at": cell, "text": "Is this right?"}),
+            "note" | "freeze_panes" => json!({"cell": cell, "text": "Is this right?"}),
             "clear" | "merge" => json!({"range": "J1:K1"}),
-            "replace" => json!({"text": "name", "with": "title"}),
+            "replace" => json!({"find": "name", "with": "title"}),
             "fill" | "make_table" => json!({"sheet": "Sheet2", "range": "A1:B3", "axis": "rows"}),
-            "continue" => json!({"what": name, "from": "J1", "into": "J1:K1"}),
+            "autofill" | "autofill_down" => json!({"from": "J1", "range": "J1:K1"}),
             "delete_sheet" => json!({"sheet": "Sheet2"}),
             "rename_sheet" => json!({"name": new}),
             "change_sheet" => json!({"change": {"hidden": false}}),
             "resolve_conflicts" => json!({"conflicts": [], "keep": "lost"}),
             "add_sheet" | "duplicate_sheet" | "print" => json!({}),
-            "move_sheet" => json!({"to": 1}),
+            "move_sheet" => json!({"position": 1}),
             "paint_format" => on_prices(json!({"from": "A1:A2"})),
-            "filter" | "again" | "show_all" => json!({"what": name, "range": cell}),
-            "condition" => json!({"what": name, "col": "B", "condition": "filled", "everybody": true}),
-            "restore" => json!({"what": name, "header": "r0", "cols": ["c0", "c2"], "conditions": []}),
-            "freeze" => json!({"what": name, "axis": "rows", "count": 2}),
-            "outline" => on_prices(json!({"what": name, "axis": "rows", "change": "group"})),
-            "fit" => json!({"what": name, "widths": [["B", 80]]}),
+            "toggle_filter" | "reapply_filter" | "show_all" | "remove_filter" => json!({"range": cell}),
+            "set_filter" => json!({"range": cell, "by": [{"column": "B", "condition": "filled"}]}),
+            "filter_column" => json!({"col": "B", "condition": "filled", "everybody": true}),
+            "restore_filter" => json!({"header": "r0", "cols": ["c0", "c2"], "conditions": []}),
+            "freeze" => json!({"rows": 2}),
+            "group" | "ungroup" | "collapse" | "expand" => on_prices(json!({"axis": "rows"})),
+            "fit" => json!({"widths": [["B", 80]]}),
             _ => panic!("add an example of the new command `{name}`, with its intent"),
         };
-        request["do"] = if request["what"].is_null() { name } else { "table" }.into();
+        request["do"] = name.into();
         (vec![request], Intent::Nothing)
     }
 }

@@ -1,6 +1,8 @@
 //! The result of a command, or the reason it was rejected.
 
+use rustidocs_document::rich::RichTextError;
 use rustidocs_sheet::{EditError, Position, Selection, SheetEdit, SheetId};
+use shared::error_code::ErrorCode;
 
 /// The result of a successful command.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -93,11 +95,11 @@ pub enum CommandRejection {
         /// The reason.
         reason: Box<CommandRejection>,
     },
-    /// A record or its table is invalid.
+    /// A part of the command, such as a record or a reference, is invalid.
     #[error("{message}")]
     Record {
         /// The machine-readable code.
-        code: &'static str,
+        code: ErrorCode,
         /// The reason.
         message: String,
         /// JSON pointer to the invalid part of the command.
@@ -128,11 +130,11 @@ pub enum CommandRejection {
     NoLink,
     /// The rich text cannot be read or edited.
     #[error(transparent)]
-    Rich(#[from] rustidocs_document::rich::RichTextError),
+    Rich(#[from] RichTextError),
 }
 
 impl CommandRejection {
-    /// Prepends to the JSON pointer of a rejected record.
+    /// Prepends to the JSON pointer of the invalid part.
     pub(crate) fn at(self, prefix: &str) -> CommandRejection {
         let rest = if let CommandRejection::Record { pointer, .. } = &self { pointer } else { "" };
         CommandRejection::Record {
@@ -143,41 +145,48 @@ impl CommandRejection {
     }
 
     /// Returns a machine-readable code for the reason.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> ErrorCode {
         match self {
-            CommandRejection::Edit(EditError::NoSheet) | CommandRejection::Gone => "gone",
-            CommandRejection::Edit(EditError::Moved) => "moved",
-            CommandRejection::Edit(EditError::NoChart) => "no_chart",
-            CommandRejection::Edit(EditError::NoConflict) => "no_conflict",
-            CommandRejection::Edit(EditError::Beyond) => "beyond",
-            CommandRejection::Edit(EditError::Last) => "last",
-            CommandRejection::Edit(EditError::Name) => "name",
-            CommandRejection::Edit(EditError::TooLarge) => "too_large",
-            CommandRejection::Edit(EditError::Merged) => "merged",
-            CommandRejection::Edit(EditError::Filtered) => "filtered",
-            CommandRejection::Edit(EditError::CopyAgain) => "copy_again",
-            CommandRejection::Edit(EditError::Formula(_)) => "formula",
-            CommandRejection::Edit(EditError::Condition) => "condition",
-            CommandRejection::Edit(EditError::Broken(_)) => "broken",
-            CommandRejection::NoCell => "no_cell",
-            CommandRejection::NotListed => "not_listed",
-            CommandRejection::NoTable => "no_table",
-            CommandRejection::NoNumber => "no_number",
-            CommandRejection::Overflow => "overflow",
+            CommandRejection::Edit(EditError::NoSheet) => ErrorCode::NoSheet,
+            CommandRejection::Gone => ErrorCode::CellDeleted,
+            CommandRejection::Edit(EditError::Moved) => ErrorCode::CellsMoved,
+            CommandRejection::Edit(EditError::NoChart) => ErrorCode::NoChart,
+            CommandRejection::Edit(EditError::NoConflict) => ErrorCode::NoConflict,
+            CommandRejection::Edit(EditError::Beyond) => ErrorCode::OutOfBounds,
+            CommandRejection::Edit(EditError::Last) => ErrorCode::LastSheet,
+            CommandRejection::Edit(EditError::Name) => ErrorCode::InvalidName,
+            CommandRejection::Edit(EditError::TooLarge) => ErrorCode::TooLarge,
+            CommandRejection::Edit(EditError::Merged) => ErrorCode::MergedCells,
+            CommandRejection::Edit(EditError::Filtered) => ErrorCode::FilteredRows,
+            CommandRejection::Edit(EditError::CopyAgain) => ErrorCode::CopyAgain,
+            CommandRejection::Edit(EditError::Formula(_)) => ErrorCode::InvalidFormula,
+            CommandRejection::Edit(EditError::Condition) => ErrorCode::InvalidCondition,
+            CommandRejection::Edit(EditError::Broken(_)) => ErrorCode::Corrupt,
+            CommandRejection::NoCell => ErrorCode::NoCell,
+            CommandRejection::NotListed => ErrorCode::NotListed,
+            CommandRejection::NoTable => ErrorCode::NoData,
+            CommandRejection::NoNumber => ErrorCode::NotANumber,
+            CommandRejection::Overflow => ErrorCode::Overflow,
             CommandRejection::Value { reason, .. } => reason.code(),
-            CommandRejection::Record { code, .. } => code,
-            CommandRejection::BeyondText(_) => "beyond",
-            CommandRejection::NotFound => "not_found",
-            CommandRejection::Ambiguous(_) => "ambiguous",
-            CommandRejection::NoPlace(_) => "no_place",
-            CommandRejection::NotPlainText => "not_plain_text",
-            CommandRejection::Rich(_) => "rich_text",
-            CommandRejection::NoLink => "no_link",
-            CommandRejection::Edit(EditError::Table) => "table",
-            CommandRejection::NoColor => "no_color",
-            CommandRejection::ReadOnly => "read_only",
+            CommandRejection::Record { code, .. } => code.clone(),
+            CommandRejection::BeyondText(_) => ErrorCode::OutOfBounds,
+            CommandRejection::NotFound => ErrorCode::NoMatch,
+            CommandRejection::Ambiguous(_) => ErrorCode::Ambiguous,
+            CommandRejection::NoPlace(_) => ErrorCode::NoLocation,
+            CommandRejection::NotPlainText => ErrorCode::NotPlainText,
+            CommandRejection::Rich(RichTextError::Broken(_)) => ErrorCode::Corrupt,
+            CommandRejection::Rich(_) => ErrorCode::InvalidRichText,
+            CommandRejection::NoLink => ErrorCode::InvalidLink,
+            CommandRejection::Edit(EditError::Table) => ErrorCode::InvalidTable,
+            CommandRejection::NoColor => ErrorCode::InvalidColor,
+            CommandRejection::ReadOnly => ErrorCode::ReadOnly,
         }
     }
+}
+
+/// Creates a rejection whose message depends on the request.
+pub(crate) fn reject(code: ErrorCode, message: impl ToString) -> CommandRejection {
+    CommandRejection::Record { code, message: message.to_string(), pointer: String::new() }
 }
 
 impl From<SheetEdit> for CommandOutcome {

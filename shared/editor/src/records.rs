@@ -9,13 +9,15 @@ use rustidocs_sheet::{
     Axis, Cell, CellInput, CellRange, Position, Sheet, SheetDocument, SheetTable, Workbook, formula,
 };
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::{CommandOutcome, CommandRejection};
+use crate::address::{ambiguity, as_cells, as_sheet};
+use crate::outcome::{CommandOutcome, CommandRejection, reject};
 use crate::reference::SheetScope;
 use crate::user::EditorUser;
-use crate::values::{CellValue, Entries, timestamp_in_utc};
+use crate::values::{CellValue, Entries, Rendering, timestamp_in_utc};
 
 /// Number of rows at the end of a list that are searched for subtotals.
 const SECTION_ROWS_MAX: usize = 200;
@@ -25,9 +27,13 @@ const KEY_COLUMNS_MAX: usize = 8;
 /// A record to write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct RecordInput {
-    /// The record to update. Not allowed when adding or upserting.
+    /// The record to update. Not allowed when adding. In an upsert, it must be the record that the key
+    /// matches.
     #[serde(default)]
     pub id: Option<String>,
+    /// Ignored, so that a record can be written back as it was read.
+    #[ts(optional)]
+    pub row: Option<usize>,
     /// Values by column name. Other columns are left unchanged, and `null` clears a cell.
     pub fields: BTreeMap<String, CellValue>,
 }
@@ -43,6 +49,11 @@ pub struct RecordBatch {
     /// Keep strings as text, even if they look like numbers, dates or formulas.
     #[serde(default)]
     pub raw: bool,
+    /// The form in which the records were read. Fields that still read the same are left unchanged. Defaults
+    /// to `computed`.
+    #[serde(rename = "as")]
+    #[ts(optional)]
+    pub rendering: Option<Rendering>,
 }
 
 /// How a [`RecordBatch`] finds its rows.
@@ -88,26 +99,34 @@ impl<'w> RecordList<'w> {
         let has_header = !list.table.name.is_empty() || list.sheet.has_header(list.table.range);
         let message =
             "the first row of this list is not all text: add column names, or convert it to a table";
-        has_header.then_some(list).ok_or_else(|| reject("no_header", message))
+        has_header.then_some(list).ok_or_else(|| reject(ErrorCode::NoHeader, message))
     }
 
     fn find(scope: &SheetScope<'w>, name: &str) -> Result<RecordList<'w>, CommandRejection> {
         let workbook = scope.workbook;
-        let at_address = || {
-            let (id, range) = workbook.resolve_location(name, scope.sheet.id())?;
-            let sheet = workbook.sheet(&id)?;
-            let mut all =
-                sheet.tables().iter().cloned().chain(workbook.plain_lists(sheet).unwrap_or_default());
-            Some((sheet, all.find(|list| list.range.contains((range.first_row, range.first_col)))?))
+        let cells = as_cells(scope, name);
+        let by_cells = cells.and_then(|(sheet, range)| {
+            let contains = |list: &SheetTable| list.range.contains((range.first_row, range.first_col));
+            let table = sheet.tables().iter().find(|table| contains(table)).cloned();
+            let list = table.or_else(|| workbook.plain_lists(sheet)?.into_iter().find(contains))?;
+            Some((sheet, list))
+        });
+        let by_sheet = match as_sheet(workbook, name) {
+            Some(sheet) => main_list(workbook, sheet, 2).map(|list| Some((sheet, list?))),
+            None => Ok(None),
         };
-        let found = match (workbook.table(name), workbook.sheet_by_name(name)) {
-            (Some((sheet, table)), _) => Some((sheet, table.clone())),
-            (None, Some(sheet)) => main_list(workbook, sheet, 2)?.map(|list| (sheet, list)),
-            (None, None) => at_address(),
+        let found = match (by_cells, by_sheet, cells) {
+            (Some((home, list)), Ok(Some((sheet, main))), Some(cells))
+                if home.id() != sheet.id() || list.range != main.range =>
+            {
+                return Err(ambiguity(workbook, name, sheet, cells));
+            }
+            (Some(found), ..) => Some(found),
+            (None, by_sheet, _) => by_sheet?,
         };
         let message =
             "no such table: use a table name, the name of a sheet with a list, or a cell in the list";
-        let (sheet, table) = found.ok_or_else(|| reject("no_table", message))?;
+        let (sheet, table) = found.ok_or_else(|| reject(ErrorCode::NoTable, message))?;
         Ok(RecordList { workbook, sheet, table })
     }
 
@@ -131,11 +150,12 @@ impl<'w> RecordList<'w> {
     ///
     /// Fails if the record was deleted, or is not in this list.
     pub fn row(&self, id: &str) -> Result<usize, CommandRejection> {
-        let (col, data) = (self.table.range.first_col, self.table.data_range());
+        let col = self.table.range.first_col;
+        let data = self.table.data_range();
         let is_inside = |row: &usize| data.is_some_and(|it| it.contains((*row, col))) && self.is_record(*row);
         let row = self.sheet.record_row(id, col).filter(is_inside);
         row.ok_or_else(|| {
-            reject("no_record", format!("the record {id:.40} was deleted, or is not in this table"))
+            reject(ErrorCode::NoRecord, format!("the record {id:.40} was deleted, or is not in this table"))
         })
     }
 
@@ -145,7 +165,8 @@ impl<'w> RecordList<'w> {
     ///
     /// Fails if the column does not exist.
     pub fn index(&self, values: &Values, column: &str) -> Result<ColumnIndex, CommandRejection> {
-        let (col, mut index) = (self.column(column)?, HashMap::<_, BTreeSet<_>>::new());
+        let col = self.column(column)?;
+        let mut index = HashMap::<_, BTreeSet<_>>::new();
         for (row, key) in self.rows().filter_map(|row| Some((row, self.sheet.key_at(row, col)?))) {
             let text = match values.cell_value(self.sheet, key) {
                 CalcValue::Number(number) => number_key(number),
@@ -183,7 +204,7 @@ impl<'w> RecordList<'w> {
     fn column(&self, name: &str) -> Result<usize, CommandRejection> {
         let message =
             || format!("no column is named \"{name:.40}\": the columns are {:?}", self.table.columns);
-        self.table.column(name).ok_or_else(|| reject("no_column", message()))
+        self.table.column(name).ok_or_else(|| reject(ErrorCode::NoColumn, message()))
     }
 
     fn is_record(&self, row: usize) -> bool {
@@ -198,7 +219,8 @@ impl<'w> RecordList<'w> {
     }
 
     fn end(&self) -> ListEnd {
-        let (range, last) = (self.table.range, self.rows().next_back());
+        let range = self.table.range;
+        let last = self.rows().next_back();
         let top = CellRange { first_row: range.first_row + 1, last_row: range.first_row + 1, ..range };
         let follows_blank = last.is_none()
             && self.table.name.is_empty()
@@ -215,17 +237,19 @@ impl<'w> RecordList<'w> {
         values: &Values,
         batch: &RecordBatch,
     ) -> Result<Vec<Option<usize>>, CommandRejection> {
-        let (mut indexes, mut seen) = (BTreeMap::new(), BTreeSet::new());
+        let mut indexes = BTreeMap::new();
+        let mut seen = BTreeSet::new();
         for name in &batch.key {
             if indexes
-                .insert(self.column(name).map_err(|it| it.at("/key"))?, self.index(values, name)?)
+                .insert(self.column(name).map_err(|error| error.at("/key"))?, self.index(values, name)?)
                 .is_some()
             {
-                return Err(reject("key", "the key repeats a column").at("/key"));
+                return Err(reject(ErrorCode::InvalidKey, "the key repeats a column").at("/key"));
             }
         }
         let mut find = |record: &RecordInput| {
-            let (mut key, mut sets) = (Vec::new(), Vec::new());
+            let mut key = Vec::new();
+            let mut sets = Vec::new();
             for (col, index) in &indexes {
                 let column = self.table.columns[col - self.table.range.first_col].to_lowercase();
                 let field = record.fields.iter().find(|(name, _)| name.to_lowercase() == column);
@@ -234,21 +258,23 @@ impl<'w> RecordList<'w> {
                 sets.push(self.matches(index, value, batch.raw));
             }
             if key.iter().any(String::is_empty) || !seen.insert(key) {
-                return Err(reject("key", "each record needs its own, non-empty values for the key columns"));
+                return Err(reject(
+                    ErrorCode::InvalidKey,
+                    "each record needs its own, non-empty values for the key columns",
+                ));
             }
             let fewest = sets.iter().copied().min_by_key(|rows| rows.len()).into_iter().flatten();
             match fewest.filter(|row| sets.iter().all(|rows| rows.contains(row))).collect::<Vec<_>>()[..] {
-                [one, other, ..] => {
-                    Err(reject("ambiguous", format!("rows {} and {} both match the key", one + 1, other + 1)))
-                }
+                [one, other, ..] => Err(reject(
+                    ErrorCode::Ambiguous,
+                    format!("rows {} and {} both match the key", one + 1, other + 1),
+                )),
                 ref rows => Ok(rows.first().map(|row| **row)),
             }
         };
-        batch
-            .records
-            .iter()
-            .zip(0..)
-            .map(|(it, at)| find(it).map_err(|it| it.at(&format!("/records/{at}"))))
+        let records = batch.records.iter().enumerate();
+        records
+            .map(|(index, record)| find(record).map_err(|error| error.at(&format!("/records/{index}"))))
             .collect()
     }
 }
@@ -265,42 +291,65 @@ pub(crate) fn write(
     let list = RecordList::named(&SheetScope::new(document.workbook(), sheet)?, table)?;
     user.bounds.check_cells(batch.records.len() * list.table.range.cols())?;
     if batch.key.is_empty() == (mode == WriteMode::Upsert) || batch.key.len() > KEY_COLUMNS_MAX {
-        return Err(reject("key", "only an upsert has a `key`, which needs 1 to 8 columns").at("/key"));
+        return Err(reject(ErrorCode::InvalidKey, "only an upsert has a `key`, which needs 1 to 8 columns")
+            .at("/key"));
     }
     let matched = if mode == WriteMode::Upsert { list.match_keys(values, batch)? } else { Vec::new() };
-    let (sheet, end) = (list.sheet.id().clone(), list.end());
+    let sheet = list.sheet.id().clone();
+    let end = list.end();
     let scope = SheetScope::new(list.workbook, &sheet)?;
-    let (mut changed, mut new, mut rows, mut added) = (Entries::default(), Entries::default(), Vec::new(), 0);
-    for (index, RecordInput { id, fields }) in batch.records.iter().enumerate() {
+
+    let mut changed = Entries::default();
+    let mut new = Entries::default();
+    let mut rows = Vec::new();
+    let mut added = 0;
+    for (index, RecordInput { id, fields, .. }) in batch.records.iter().enumerate() {
         let locate = |rejection: CommandRejection| rejection.at(&format!("/records/{index}"));
-        let existing = match (id, mode == WriteMode::Update) {
-            (Some(id), true) => Some(list.row(id).map_err(locate)?),
-            (None, false) => matched.get(index).copied().flatten(),
+        let by_id = id.as_ref().filter(|_| mode != WriteMode::Add).map(|id| list.row(id));
+        let by_id = by_id.transpose().map_err(locate)?;
+        let by_key = matched.get(index).copied().flatten();
+        let existing = match (mode, id) {
+            (WriteMode::Update, Some(_)) => by_id,
+            (WriteMode::Upsert, Some(_)) if by_id == by_key => by_key,
+            (WriteMode::Add | WriteMode::Upsert, None) => by_key,
             _ => {
                 return Err(locate(reject(
-                    "id",
-                    "an update needs an `id`, and other writes cannot have one",
+                    ErrorCode::InvalidRecordId,
+                    "an update needs an `id`, a new record cannot have one, and in an upsert it must match the key",
                 )));
             }
         };
         if existing.is_none() && fields.values().all(is_blank) {
-            return Err(locate(reject("empty", "a new record needs at least one value")));
+            return Err(locate(reject(ErrorCode::EmptyRecord, "a new record needs at least one value")));
         }
-        let (row, model) =
-            (existing.unwrap_or(end.first.row + added), end.model.filter(|_| existing.is_none()));
+        let row = existing.unwrap_or(end.first.row + added);
+        let model = end.model.filter(|_| existing.is_none());
         for (name, value) in fields {
-            let locate = |it: CommandRejection| {
-                locate(it.at(&format!("/fields/{}", name.replace('~', "~0").replace('/', "~1"))))
+            let locate = |error: CommandRejection| {
+                locate(error.at(&format!("/fields/{}", name.replace('~', "~0").replace('/', "~1"))))
             };
-            let (col, like) = (list.column(name).map_err(locate)?, model.map_or(row, |it| it.last_row));
+            let col = list.column(name).map_err(locate)?;
+            let like = model.map_or(row, |it| it.last_row);
             if existing.is_some() && batch.key.iter().any(|key| key.to_lowercase() == name.to_lowercase()) {
                 continue;
+            }
+            if existing.is_some() {
+                let at = Position { row, col };
+                let is_unchanged = match batch.rendering {
+                    Some(rendering) => {
+                        rendering.check_write_back(&scope, values, at, value).map_err(locate)?
+                    }
+                    None => Rendering::Computed.reads_as(&scope, values, at, value),
+                };
+                if is_unchanged {
+                    continue;
+                }
             }
             let is_formula = matches!(value, CellValue::Text(text) if !batch.raw && text.starts_with('='));
             if !is_formula
                 && list.workbook.is_column_formula(list.sheet, &list.table, Position { row: like, col })
             {
-                return Err(locate(reject("formula_column", "this column is calculated: omit it")));
+                return Err(locate(reject(ErrorCode::FormulaColumn, "this column is calculated: omit it")));
             }
             let entries = if existing.is_some() { &mut changed } else { &mut new };
             entries.push(&scope, values, (Position { row, col }, model), value, batch.raw).map_err(locate)?;
@@ -309,7 +358,7 @@ pub(crate) fn write(
         rows.push(row - usize::from(end.follows_blank));
     }
     if rows.iter().collect::<BTreeSet<_>>().len() < rows.len() {
-        return Err(reject("id", "the same record is updated twice").at("/records"));
+        return Err(reject(ErrorCode::InvalidRecordId, "the same record is updated twice").at("/records"));
     }
     let last_col = list.table.range.last_col;
     let mut outcome = add(document, &sheet, end, added, new)?;
@@ -318,6 +367,16 @@ pub(crate) fn write(
     outcome.edit.extend(update.edit);
     outcome.notices.extend(update.notices);
     with_ids(outcome, document, &sheet, rows, [end.first.col, last_col])
+}
+
+/// Returns true if an update names a cell that has a formula.
+pub(crate) fn updates_formula(scope: &SheetScope<'_>, table: &str, batch: &RecordBatch) -> bool {
+    let Ok(list) = RecordList::find(scope, table) else { return false };
+    batch.records.iter().any(|record| {
+        let Some(row) = record.id.as_ref().and_then(|id| list.row(id).ok()) else { return false };
+        let mut cols = record.fields.keys().filter_map(|name| list.table.column(name));
+        cols.any(|col| matches!(list.sheet.cell_at(row, col), Some(Cell::Formula(_))))
+    })
 }
 
 /// Appends rows of values to the named list, or else to the sheet's main list.
@@ -329,7 +388,8 @@ pub(crate) fn append_rows(
     rows: &[Vec<CellValue>],
     raw: bool,
 ) -> Result<CommandOutcome, CommandRejection> {
-    let (workbook, cols) = (document.workbook(), rows.iter().map(Vec::len).max().unwrap_or(0));
+    let workbook = document.workbook();
+    let cols = rows.iter().map(Vec::len).max().unwrap_or(0);
     let scope = SheetScope::new(workbook, sheet)?;
     let list = match table {
         Some(name) => Some(RecordList::find(&scope, name)?),
@@ -342,7 +402,8 @@ pub(crate) fn append_rows(
     let mut end = list.as_ref().map(RecordList::end).unwrap_or_default();
     user.bounds.check_cells(rows.len() * cols.max(end.model.map_or(0, |it| it.cols())))?;
     if let Some(index) = rows.iter().position(|row| row.iter().all(is_blank)) {
-        return Err(reject("empty", "a new row needs at least one value").at(&format!("/values/{index}")));
+        return Err(reject(ErrorCode::EmptyRecord, "a new row needs at least one value")
+            .at(&format!("/values/{index}")));
     }
     if let Some(table) = list.as_ref().map(|it| &it.table).filter(|it| cols > it.range.cols()) {
         // A plain list can grow wider, as long as the values clearly start in column A.
@@ -355,7 +416,8 @@ pub(crate) fn append_rows(
     let entries =
         Entries::from_rows(&SheetScope::new(workbook, &sheet)?, values, (end.first, end.model), rows, raw)?;
     let outcome = add(document, &sheet, end, rows.len(), entries)?;
-    let (row, col) = (end.first.row - usize::from(end.follows_blank), end.first.col);
+    let row = end.first.row - usize::from(end.follows_blank);
+    let col = end.first.col;
     with_ids(outcome, document, &sheet, (row..row + rows.len()).collect(), [col, col + cols.max(1) - 1])
 }
 
@@ -367,11 +429,15 @@ pub(crate) fn delete(
     ids: &[String],
 ) -> Result<CommandOutcome, CommandRejection> {
     let list = RecordList::named(&SheetScope::new(document.workbook(), sheet)?, table)?;
-    let (sheet, range, width) = (list.sheet, list.table.range, list.sheet.used_extent().1);
+    let sheet = list.sheet;
+    let range = list.table.range;
+    let width = list.sheet.used_extent().1;
     user.bounds.check_cells(ids.len() * width)?;
     let rows = ids.iter().map(|id| list.row(id)).collect::<Result<BTreeSet<_>, _>>()?;
     let is_all = list.table.data_range().is_some_and(|data| data.rows() == rows.len());
-    let (mut cleared, mut gone, mut chained) = (Vec::new(), Vec::new(), Vec::new());
+    let mut cleared = Vec::new();
+    let mut gone = Vec::new();
+    let mut chained = Vec::new();
     for &row in &rows {
         // The last row keeps the column formulas, and the references to the list.
         let is_template = is_all && row == range.first_row + 1;
@@ -420,8 +486,9 @@ fn main_list(
     sheet: &Sheet,
     width: usize,
 ) -> Result<Option<SheetTable>, CommandRejection> {
-    let scattered =
-        || reject("ambiguous", "the cells of this sheet are too scattered: convert the list to a table");
+    let scattered = || {
+        reject(ErrorCode::Ambiguous, "the cells of this sheet are too scattered: convert the list to a table")
+    };
     let mut lists = match sheet.tables() {
         [] => workbook.plain_lists(sheet).ok_or_else(scattered)?,
         tables => tables.to_vec(),
@@ -440,7 +507,7 @@ fn main_list(
         let name = |it: &SheetTable| if it.name.is_empty() { it.range.name() } else { it.name.clone() };
         let names = Vec::from_iter(lists.iter().take(10).map(name)).join(", ");
         return Err(reject(
-            "ambiguous",
+            ErrorCode::Ambiguous,
             format!("this sheet has several lists ({names}): name one as the table"),
         ));
     }
@@ -460,7 +527,7 @@ fn add(
     if has_sections {
         let message =
             "this list has sections with subtotals: `insert` a row in the right one, and write its cells";
-        return Err(reject("ambiguous", message));
+        return Err(reject(ErrorCode::Ambiguous, message));
     }
     let written = entries.write(|typed, mut exact| {
         // An omitted value must not clear a column formula.
@@ -501,8 +568,4 @@ pub(crate) fn number_key(number: f64) -> String {
 
 fn is_blank(value: &CellValue) -> bool {
     *value == CellValue::Empty || matches!(value, CellValue::Text(text) if text.trim().is_empty())
-}
-
-fn reject(code: &'static str, message: impl ToString) -> CommandRejection {
-    CommandRejection::Record { code, message: message.to_string(), pointer: String::new() }
 }

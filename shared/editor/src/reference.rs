@@ -6,10 +6,12 @@
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, CellKey, CellRange, EditError, Position, Selection, Sheet, Workbook};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::CommandRejection;
+use crate::address::as_cells;
+use crate::outcome::{CommandRejection, reject};
 
 /// A row or a column.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
@@ -21,13 +23,32 @@ pub enum Index {
     At(usize),
 }
 
+/// A column of a table.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(untagged, expecting = "expected a column's name or letters, such as \"Due\" or \"C\"")]
+pub enum ColumnRef {
+    /// The name in the header row, or uppercase column letters. Rejected if these are different columns of
+    /// the table.
+    NameOrLetters(String),
+    /// A column by name only.
+    Name {
+        /// The name in the header row. Case is ignored.
+        name: String,
+    },
+    /// A column by its place in the sheet only.
+    Index {
+        /// The column's letters, or its zero-based position.
+        index: Index,
+    },
+}
+
 /// A cell.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a cell, such as \"B7\" or [6, 1]")]
 pub enum CellRef {
     /// Row and column.
     Indices([Index; 2]),
-    /// An address, such as `B7`.
+    /// An address, such as `B7` or `Prices!B7`.
     Address(String),
 }
 
@@ -37,7 +58,7 @@ pub enum CellRef {
 pub enum RangeRef {
     /// Two opposite corners of the range. The first corner is the active cell.
     Corners([CellRef; 2]),
-    /// An address, such as `A1:B7`, `C:C` or `2:5`, or a defined name.
+    /// An address, such as `A1:B7`, `Prices!C:C` or `2:5`, or the name of a range, table or sheet.
     Address(String),
 }
 
@@ -51,7 +72,8 @@ pub struct SheetScope<'w> {
 }
 
 impl<'w> SheetScope<'w> {
-    /// Finds a sheet by id or name. An empty string selects the first sheet.
+    /// Finds a sheet by id or, failing that, by name. An empty string selects the first sheet. Names from API
+    /// clients go through [`Command::resolve_names`](crate::Command::resolve_names) first.
     ///
     /// # Errors
     ///
@@ -68,20 +90,19 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// Returns [`CommandRejection::Gone`] if the row or column was deleted or is out of bounds.
+    /// Returns [`CommandRejection::Gone`] if the row or column was deleted, [`CommandRejection::NoCell`] if
+    /// it never existed, or [`EditError::Beyond`] if the position is out of bounds.
     pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, CommandRejection> {
         let lines = self.sheet.dimension(axis);
-        let position = match index {
+        match index {
+            Index::At(position) if *position < lines.len() => Ok(*position),
+            Index::At(_) => Err(EditError::Beyond.into()),
             Index::Id(id) => match lines.key_for_id(id) {
-                Some(line) => lines.position(line),
-                None if axis == Axis::Col && id.bytes().all(|letter| letter.is_ascii_uppercase()) => {
-                    Position::from_a1(&format!("{id}1")).map(|at| at.col)
-                }
-                None => None,
+                Some(line) => lines.position(line).ok_or(CommandRejection::Gone),
+                None if axis == Axis::Col => Index::column_letters(id).ok_or(CommandRejection::NoCell),
+                None => Err(CommandRejection::NoCell),
             },
-            Index::At(position) => (*position < lines.len()).then_some(*position),
-        };
-        position.ok_or(CommandRejection::Gone)
+        }
     }
 
     /// Returns the current position of a cell.
@@ -95,7 +116,16 @@ impl<'w> SheetScope<'w> {
             CellRef::Indices([row, col]) => {
                 Ok(Position { row: self.index(Axis::Row, row)?, col: self.index(Axis::Col, col)? })
             }
-            CellRef::Address(address) => Position::from_a1(address).ok_or(CommandRejection::NoCell),
+            CellRef::Address(address) => {
+                if let Some(position) = Position::from_a1(address) {
+                    return Ok(position);
+                }
+                let range = self.locate(address)?;
+                if range.cell_count() > 1 {
+                    return Err(reject(ErrorCode::NoCell, format!("{address:.80} is not a single cell")));
+                }
+                Ok(range.top_left())
+            }
         }
     }
 
@@ -110,13 +140,18 @@ impl<'w> SheetScope<'w> {
             RangeRef::Corners([active, extent]) => {
                 Ok(Selection { active: self.cell(active)?, extent: self.cell(extent)? })
             }
-            RangeRef::Address(address) => {
-                let place = self.workbook.resolve_location(address, self.sheet.id());
-                let (_, range) =
-                    place.filter(|(sheet, _)| sheet == self.sheet.id()).ok_or(CommandRejection::NoCell)?;
-                Ok(range.into())
-            }
+            RangeRef::Address(address) => Ok(self.locate(address)?.into()),
         }
+    }
+
+    /// Resolves an address or a defined name, which must refer to this sheet.
+    fn locate(&self, address: &str) -> Result<CellRange, CommandRejection> {
+        let (sheet, range) = as_cells(self, address).ok_or(CommandRejection::NoCell)?;
+        if sheet.id() != self.sheet.id() {
+            let message = format!("{address:.80} is not on the command's sheet, {}", self.sheet.name());
+            return Err(reject(ErrorCode::NoCell, message));
+        }
+        Ok(range)
     }
 
     /// Returns the key for a cell in a deleted row or column.
@@ -137,6 +172,22 @@ impl<'w> SheetScope<'w> {
         axis: Axis,
     ) -> Result<DimensionRange, CommandRejection> {
         Ok(DimensionRange::from_selection(axis, &self.selection(reference)?))
+    }
+}
+
+impl Index {
+    /// Returns the position of the column with these uppercase letters.
+    pub(crate) fn column_letters(text: &str) -> Option<usize> {
+        if !text.bytes().all(|letter| letter.is_ascii_uppercase()) {
+            return None;
+        }
+        Position::from_a1(&format!("{text}1")).map(|cell| cell.col)
+    }
+}
+
+impl From<Index> for ColumnRef {
+    fn from(index: Index) -> ColumnRef {
+        ColumnRef::Index { index }
     }
 }
 

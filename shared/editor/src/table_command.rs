@@ -1,94 +1,35 @@
-//! Operations on tables and on entire rows and columns. In JSON they have `"do": "table"`, and `what` selects
-//! the operation.
+//! The parts of the commands that sort and filter tables.
 
 use std::collections::BTreeSet;
 
 use rustidocs_calc::view::filter::parse_limit;
-use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, Sheet};
+use rustidocs_sheet::{Condition, DimensionKey, Filter, InputContext, Sheet};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
+use crate::command::Command;
+use crate::gesture::Gesture;
 use crate::outcome::CommandRejection;
-use crate::reference::{Index, RangeRef};
-
-/// An operation on a table. A single-cell range refers to the surrounding table.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(tag = "what", rename_all = "snake_case")]
-#[expect(missing_docs, reason = "each variant describes its fields")]
-pub enum TableOperation {
-    /// Sorts a table's rows. If `header` is true, the first row stays in place. If `header` is omitted, the
-    /// header row is detected automatically.
-    Sort {
-        range: RangeRef,
-        by: Vec<SortBy>,
-        #[ts(optional)]
-        header: Option<bool>,
-    },
-    /// Removes the rows of a table that repeat an earlier row in the columns `by`, or in all columns by
-    /// default. Case is ignored. Rows are kept if those columns are all blank or contain an error. `header`
-    /// is as for sorting.
-    RemoveDuplicates {
-        range: RangeRef,
-        #[serde(default)]
-        by: Vec<Index>,
-        #[ts(optional)]
-        header: Option<bool>,
-    },
-    /// Adds a filter to a table, or removes the current filter.
-    Filter { range: RangeRef },
-    /// Sets or removes a column's filter condition, for this user or for everyone.
-    Condition {
-        col: Index,
-        condition: Option<TypedCondition>,
-        #[serde(default)]
-        everybody: bool,
-    },
-    /// Reapplies the filter to all rows, including new and changed ones.
-    Again,
-    /// Clears all filter conditions.
-    ShowAll,
-    /// Restores the user's personal filter, for example after reconnecting.
-    Restore(StoredFilter),
-    /// Extends the series in `from` across `into`, or repeats the values if `copies` is set. If `into` is
-    /// omitted, fills down to the end of the adjacent column.
-    #[serde(rename = "continue")]
-    Autofill {
-        from: RangeRef,
-        #[ts(optional)]
-        into: Option<RangeRef>,
-        #[serde(default)]
-        copies: bool,
-    },
-    /// Inserts as many rows or columns as the range spans, immediately after the range.
-    InsertAfter { range: RangeRef, axis: Axis },
-    /// Moves a range's rows or columns to just before `to`. If `to` is omitted, moves them forward by one
-    /// position, or backward if `back` is set.
-    Move {
-        range: RangeRef,
-        axis: Axis,
-        #[ts(optional)]
-        to: Option<Index>,
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        back: bool,
-    },
-    /// Freezes the given number of leading rows or columns. A count of 0 unfreezes them.
-    Freeze { axis: Axis, count: usize },
-    /// Changes the grouping of a range's rows or columns.
-    Outline { range: RangeRef, axis: Axis, change: OutlineChange },
-    /// Autofits columns to their content. Font metrics are only available in the front end, so it supplies
-    /// the pixel width of each column's longest text, or 0 for an empty column.
-    Fit { widths: Vec<(Index, f64)> },
-}
+use crate::reference::ColumnRef;
 
 /// A column to sort by.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct SortBy {
     /// The column.
-    pub col: Index,
+    pub column: ColumnRef,
     /// True for descending order.
     #[serde(default)]
-    pub down: bool,
+    pub descending: bool,
+}
+
+/// A column to filter by.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+pub struct FilterBy {
+    /// The column.
+    pub column: ColumnRef,
+    /// The condition that the visible rows meet.
+    pub condition: TypedCondition,
 }
 
 /// A filter condition, with its thresholds exactly as the user typed them.
@@ -96,6 +37,7 @@ pub struct SortBy {
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the variants mirror `Condition`")]
 pub enum TypedCondition {
+    #[serde(rename = "only")]
     Values(BTreeSet<String>),
     Except(BTreeSet<String>),
     Contains(String),
@@ -106,22 +48,8 @@ pub enum TypedCondition {
     Filled,
 }
 
-/// A change to row or column grouping.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum OutlineChange {
-    /// Creates a group.
-    Group,
-    /// Removes the innermost level of grouping.
-    Ungroup,
-    /// Collapses the group.
-    Collapse,
-    /// Expands the group.
-    Expand,
-}
-
 /// A personal filter expressed in row and column ids, so it can be stored outside the editor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 pub struct StoredFilter {
     /// Header row id.
     pub header: String,
@@ -131,11 +59,19 @@ pub struct StoredFilter {
     pub conditions: Vec<(String, Condition)>,
 }
 
-impl TableOperation {
-    /// Returns true if the operation changes a shared or personal filter.
-    pub(crate) fn is_filter(&self) -> bool {
-        use TableOperation::{Again, Condition, Filter, Restore, ShowAll};
-        matches!(self, Filter { .. } | Condition { .. } | Again | ShowAll | Restore(_))
+/// A personal filter and its sheet, as the apps store it between sessions.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+pub struct SavedFilter {
+    /// The sheet id.
+    pub sheet: String,
+    /// The filter.
+    #[serde(flatten)]
+    pub filter: StoredFilter,
+}
+
+impl From<SavedFilter> for Command {
+    fn from(SavedFilter { sheet, filter }: SavedFilter) -> Command {
+        Command { sheet, operation: Gesture::RestoreFilter(filter).into() }
     }
 }
 

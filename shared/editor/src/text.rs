@@ -270,7 +270,7 @@ mod tests {
             (json!({"do": "delete", "at": 4, "length": 4}), Ok("😀 té")),
             (json!({"do": "replace", "find": "té", "with": "milk", "all": true}), Ok("😀 milk, milk")),
             (json!({"do": "replace", "find": "té", "with": "milk"}), Err("ambiguous")),
-            (json!({"do": "delete", "find": "tea"}), Err("not_found")),
+            (json!({"do": "delete", "find": "tea"}), Err("no_match")),
             (json!({"do": "delete", "at": 4, "length": 5}), Err("beyond")),
             (json!({"do": "delete", "at": 4}), Err("no_place")),
             (json!({"do": "insert", "text": "x"}), Err("no_place")),
@@ -278,7 +278,11 @@ mod tests {
             let mut document = TextDocument::new(7).unwrap();
             document.splice(0, 0, "😀 té, té", 0).unwrap();
             let outcome = apply_to_text(&mut document, serde_json::from_value(command.clone()).unwrap());
-            assert_eq!(outcome.map(drop).map_err(|refusal| refusal.code()), due.map(drop), "{command}");
+            assert_eq!(
+                outcome.map(drop).map_err(|refusal| refusal.code().as_str()),
+                due.map(drop),
+                "{command}"
+            );
             assert_eq!(document.visible().to_string(), due.unwrap_or("😀 té, té"), "{command}");
         }
     }

@@ -7,8 +7,8 @@ use rustidocs_sheet::{
     AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId, Workbook,
 };
 
-use crate::table_command::StoredFilter;
-use crate::{Command, CommandLimits, Operation, TableOperation};
+use crate::CommandLimits;
+use crate::table_command::{SavedFilter, StoredFilter};
 
 /// Per-user editor state. None of it is part of the document.
 #[derive(Debug, Clone)]
@@ -60,13 +60,13 @@ impl EditorUser {
         }
     }
 
-    /// Returns the commands that restore the user's personal filters in a later session.
-    pub fn saved_filters(&self, workbook: &Workbook) -> Vec<Command> {
-        let restore = |sheet: &Sheet| {
+    /// Returns the user's personal filters in a form that a later session can restore.
+    pub fn saved_filters(&self, workbook: &Workbook) -> Vec<SavedFilter> {
+        let save = |sheet: &Sheet| {
             let filter = StoredFilter::from_filter(sheet, &self.own_filters.get(sheet.id())?.filter);
-            Some(Operation::Table(TableOperation::Restore(filter)).on_sheet(sheet.id()))
+            Some(SavedFilter { sheet: sheet.id().to_string(), filter })
         };
-        workbook.sheets().iter().filter_map(restore).collect()
+        workbook.sheets().iter().filter_map(save).collect()
     }
 
     /// Returns true if the user can edit the document.

@@ -1,17 +1,19 @@
-//! Enters rows of values from API clients.
+//! Cell values as API clients read and write them.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::exchange::plain;
 use rustidocs_sheet::{
-    CellInput, CellRange, EditError, Position, SheetDocument, SheetEdit, SheetId, formula,
+    Cell, CellInput, CellKey, CellRange, EditError, Position, SheetDocument, SheetEdit, SheetId, formula,
 };
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use shared::error_code::ErrorCode;
 use shared::limits::CELL_TEXT_BYTES_MAX;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::{CommandNotice, CommandOutcome, CommandRejection};
+use crate::outcome::{CommandNotice, CommandOutcome, CommandRejection, reject};
 use crate::reference::SheetScope;
 use crate::user::EditorUser;
 
@@ -29,6 +31,85 @@ pub enum CellValue {
     Text(String),
 }
 
+/// The form in which cells are read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Rendering {
+    /// JSON values, with formula results. Dates are strings such as `2026-02-14`.
+    #[default]
+    Computed,
+    /// The text as displayed.
+    Shown,
+    /// Formulas and text are returned as they were entered. Other cells return their computed values.
+    Formulas,
+}
+
+impl Rendering {
+    /// Reads a cell in this form.
+    pub fn read(self, scope: &SheetScope<'_>, values: &Values, key: CellKey) -> Value {
+        let SheetScope { workbook, sheet } = scope;
+        match (self, sheet.cell(key)) {
+            (Rendering::Shown, _) => values.display_text(sheet, key).into(),
+            (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
+                workbook.input_text(sheet, key).into()
+            }
+            (Rendering::Formulas, None) => Value::Null,
+            _ => values.json(sheet, key),
+        }
+    }
+
+    /// Returns true if a formula is read as its result.
+    pub(crate) fn shows_results(self) -> bool {
+        self != Rendering::Formulas
+    }
+
+    /// Returns true if reading the cell in this form gives `value`.
+    pub(crate) fn reads_as(
+        self,
+        scope: &SheetScope<'_>,
+        values: &Values,
+        at: Position,
+        value: &CellValue,
+    ) -> bool {
+        let Some(key) = scope.sheet.key_at(at.row, at.col) else { return false };
+        CellValue::deserialize(self.read(scope, values, key)).is_ok_and(|current| current == *value)
+    }
+
+    /// Returns true if a value that was read in this form is unchanged.
+    ///
+    /// A formula is never replaced by a different result, because the client may not have changed it: the
+    /// formula can have been recalculated since it was read.
+    pub(crate) fn check_write_back(
+        self,
+        scope: &SheetScope<'_>,
+        values: &Values,
+        at: Position,
+        value: &CellValue,
+    ) -> Result<bool, CommandRejection> {
+        if self.reads_as(scope, values, at, value) {
+            return Ok(true);
+        }
+        if self.shows_results() && matches!(scope.sheet.cell_at(at.row, at.col), Some(Cell::Formula(_))) {
+            let message = format!(
+                "{} has a formula whose result differs from this value: read it again, \
+                 or use \"as\": \"formulas\" to replace the formula",
+                at.name()
+            );
+            return Err(reject(ErrorCode::FormulaColumn, message));
+        }
+        Ok(false)
+    }
+}
+
+/// Rows of values, and how to interpret them.
+#[derive(Clone, Copy)]
+pub(crate) struct Input<'a> {
+    pub(crate) rows: &'a [Vec<CellValue>],
+    pub(crate) raw: bool,
+    /// The form in which the values were read from the same cells, if they were.
+    pub(crate) rendering: Option<Rendering>,
+}
+
 /// Values that have been checked, and are ready to be entered.
 #[derive(Default)]
 pub(crate) struct Entries {
@@ -44,8 +125,7 @@ pub(crate) fn enter(
     user: &EditorUser,
     sheet: &SheetId,
     into: CellRange,
-    rows: &[Vec<CellValue>],
-    raw: bool,
+    Input { rows, raw, rendering }: Input<'_>,
 ) -> Result<CommandOutcome, CommandRejection> {
     let scope = SheetScope::new(document.workbook(), sheet)?;
     let cols = rows.iter().map(Vec::len).max().unwrap_or(0);
@@ -59,8 +139,36 @@ pub(crate) fn enter(
     let first = Position { row: into.first_row, col: into.first_col };
     let last = Position { row: first.row + rows.len() - 1, col: first.col + cols - 1 };
     scope.sheet.key_at(last.row, last.col).ok_or(EditError::Beyond)?;
-    let outcome = Entries::from_rows(&scope, values, (first, None), rows, raw)?.enter(document, sheet)?;
+
+    let mut entries = Entries::default();
+    for_each_value(first, rows, |at, value| {
+        let is_unchanged = match (rendering, scope.sheet.cell_at(at.row, at.col), value) {
+            (Some(rendering), ..) => rendering.check_write_back(&scope, values, at, value)?,
+            // Text such as `007` must not become a number because a client wrote it back.
+            (None, Some(Cell::Text(current)), CellValue::Text(text)) => **current == **text,
+            (None, ..) => false,
+        };
+        if is_unchanged { Ok(()) } else { entries.push(&scope, values, (at, None), value, raw) }
+    })?;
+    let outcome = entries.enter(document, sheet)?;
     Ok(CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..outcome })
+}
+
+/// Visits each value with the cell that it is for. An error identifies the value.
+fn for_each_value(
+    first: Position,
+    rows: &[Vec<CellValue>],
+    mut visit: impl FnMut(Position, &CellValue) -> Result<(), CommandRejection>,
+) -> Result<(), CommandRejection> {
+    for (row, cells) in rows.iter().enumerate() {
+        for (col, value) in cells.iter().enumerate() {
+            let at = Position { row: first.row + row, col: first.col + col };
+            let rejected =
+                |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
+            visit(at, value).map_err(rejected)?;
+        }
+    }
+    Ok(())
 }
 
 impl Entries {
@@ -73,14 +181,7 @@ impl Entries {
         raw: bool,
     ) -> Result<Entries, CommandRejection> {
         let mut entries = Entries::default();
-        for (row, cells) in rows.iter().enumerate() {
-            for (col, value) in cells.iter().enumerate() {
-                let at = Position { row: first.row + row, col: first.col + col };
-                let rejected =
-                    |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
-                entries.push(scope, values, (at, model), value, raw).map_err(rejected)?;
-            }
-        }
+        for_each_value(first, rows, |at, value| entries.push(scope, values, (at, model), value, raw))?;
         Ok(entries)
     }
 
@@ -157,7 +258,8 @@ fn check(
     value: &CellValue,
     raw: bool,
 ) -> Result<ValidationResult, CommandRejection> {
-    let (workbook, sheet) = (scope.workbook, scope.sheet.id());
+    let workbook = scope.workbook;
+    let sheet = scope.sheet.id();
     let typed = match value {
         CellValue::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => return Err(EditError::TooLarge.into()),
         CellValue::Text(text) if !raw && text.trim_start().starts_with(['=', '+', '-']) => {
@@ -182,8 +284,7 @@ fn check(
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::Cell;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::apply;
@@ -227,7 +328,7 @@ mod tests {
                 matches!(refusal, CommandRejection::Value { at, .. } if at == Position { row: 1, col }),
                 "{refusal:?}"
             );
-            assert_eq!(refusal.code(), code);
+            assert_eq!(refusal.code().as_str(), code);
         }
         let too_wide = json!({"do": "set_values", "range": "A1:B1", "values": [[1, 2, 1]]});
         assert_eq!(run(&mut document, too_wide), Err(CommandRejection::Overflow));

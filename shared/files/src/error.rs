@@ -1,6 +1,7 @@
 //! The crate's error type.
 
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 
 /// An error reading or writing a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
@@ -29,4 +30,17 @@ pub enum FileError {
     /// The format does not support this kind of document.
     #[error("this type of document cannot be exported in that format")]
     WrongFormat,
+}
+
+impl FileError {
+    /// Returns a machine-readable code for the reason.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            FileError::Unknown => ErrorCode::UnsupportedFile,
+            FileError::Locked | FileError::LockedOrOld => ErrorCode::FileLocked,
+            FileError::Damaged(_) => ErrorCode::FileDamaged,
+            FileError::TooLarge(_) | FileError::Limit => ErrorCode::FileTooComplex,
+            FileError::NoSheet(_) | FileError::WrongFormat => ErrorCode::Invalid,
+        }
+    }
 }

@@ -51,15 +51,34 @@ pub use repair::{ChangeCause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, keep_caret_in_cell};
 
-/// File extensions that mark a document as plain text or source code when they appear in its title. The web
-/// app lists them in `text/syntax/languages.ts`.
-const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
-                             bash zsh sql toml ts tsx mts cts xml svg yaml yml";
+/// The extensions of source code and log files. The web app lists them in `text/syntax/languages.ts`.
+const CODE_EXTENSIONS: &str = "log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
+                               bash zsh sql toml ts tsx mts cts xml svg yaml yml";
 
-/// Returns true if a document with this title is Markdown, which is the default when there is no extension.
+/// Returns true if a document with this title is Markdown. It is, unless the title ends in `.txt` or is the
+/// name of a source code file: a single word with a known extension. `main.rs` is code, and *Why we chose
+/// Node.js* is Markdown.
 pub fn is_markdown(title: &str) -> bool {
-    let Some((_, ending)) = title.trim().rsplit_once('.') else { return true };
-    !OTHER_ENDINGS.split(' ').any(|other| other.eq_ignore_ascii_case(ending))
+    let title = title.trim();
+    let Some((name, extension)) = title.rsplit_once('.') else { return true };
+    if extension.eq_ignore_ascii_case("txt") {
+        return false;
+    }
+    let is_code = CODE_EXTENSIONS.split(' ').any(|known| known.eq_ignore_ascii_case(extension));
+    !is_code || name.contains(char::is_whitespace)
+}
+
+/// Returns a title for an imported file, under which [`is_markdown`] matches the file's content. `name` is
+/// the file name, without its extension if the content is Markdown.
+pub fn title_for_import(name: &str, has_markdown: bool) -> String {
+    if is_markdown(name) == has_markdown {
+        return name.to_owned();
+    }
+    if has_markdown {
+        return format!("{name}.md");
+    }
+    let one_word = name.trim().replace(char::is_whitespace, "_");
+    if is_markdown(&one_word) { name.to_owned() } else { one_word }
 }
 
 /// Runs a command. Returns `None` if the selection is not on character boundaries or if no rule applies. In

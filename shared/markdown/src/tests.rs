@@ -129,6 +129,15 @@ fn render_preview(text: &str, selection: Selection) -> String {
 }
 
 #[test]
+fn imported_file_keeps_its_format() {
+    assert_eq!(crate::title_for_import("Why we chose Node.js", true), "Why we chose Node.js");
+    assert_eq!(crate::title_for_import("Node.js", true), "Node.js.md");
+    assert_eq!(crate::title_for_import("main.rs", false), "main.rs");
+    assert_eq!(crate::title_for_import("old script.py", false), "old_script.py");
+    assert_eq!(crate::title_for_import("read me", false), "read me");
+}
+
+#[test]
 fn behavior_matches_shared_fixtures() {
     let cases =
         include_str!("../cases.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));

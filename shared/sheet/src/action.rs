@@ -112,7 +112,7 @@ pub enum FontStyle {
 }
 
 impl FontStyle {
-    fn flag_mut(self, style: &mut Style) -> &mut bool {
+    pub(crate) fn flag_mut(self, style: &mut Style) -> &mut bool {
         match self {
             FontStyle::Bold => &mut style.bold,
             FontStyle::Italic => &mut style.italic,

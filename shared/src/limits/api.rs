@@ -42,6 +42,12 @@ pub const FEED_FOLLOWERS_MAX: usize = 2_000;
 /// Maximum bytes of recent events kept per document for resuming clients.
 pub const FEED_KEPT_BYTES_MAX: usize = 1024 * 1024;
 
+/// Number of items per page if a request has no `limit`.
+pub const PAGE_ITEMS_DEFAULT: usize = 100;
+
+/// Maximum number of items per page.
+pub const PAGE_ITEMS_MAX: usize = 1_000;
+
 /// Maximum number of webhooks per cluster.
 pub const WEBHOOKS_MAX: usize = 16;
 

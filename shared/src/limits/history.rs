@@ -23,17 +23,11 @@ pub const HISTORY_UPLOADS_MAX: usize = 100_000;
 /// needed to rebuild a version.
 pub const HISTORY_READ_BYTES_MAX: usize = 512 * 1024 * 1024;
 
-/// Maximum number of versions per response.
-pub const VERSIONS_LISTED_MAX: usize = 100;
-
 /// Maximum number of authors listed per version.
 pub const VERSION_AUTHORS_MAX: usize = 20;
 
 /// Maximum version name length, in bytes.
 pub const VERSION_NAME_BYTES_MAX: usize = 200;
-
-/// Maximum number of documents in a trash listing.
-pub const TRASH_LISTED_MAX: usize = 1_000;
 
 /// Trash retention period, in days.
 pub const TRASH_DAYS: u64 = 30;

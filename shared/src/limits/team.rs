@@ -37,9 +37,6 @@ pub const AUDIT_DAYS: u64 = 400;
 /// Maximum number of entries in each audit log stream while they cannot be moved to an object store.
 pub const AUDIT_ENTRIES_MAX: usize = 100_000;
 
-/// Maximum number of audit log entries per response.
-pub const AUDIT_LISTED_MAX: usize = 200;
-
 /// Maximum number of starred documents per user.
 pub const STARS_MAX: usize = 1_000;
 

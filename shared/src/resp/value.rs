@@ -59,6 +59,11 @@ impl ServerError {
         self.text.split_once(' ').map_or("", |(_, detail)| detail)
     }
 
+    /// Returns true if this is the reply that Redis defines for `CLUSTER` commands on a standalone server.
+    pub fn is_cluster_disabled(&self) -> bool {
+        self.detail().contains("cluster support disabled")
+    }
+
     /// The whole line.
     pub fn as_str(&self) -> &str {
         &self.text

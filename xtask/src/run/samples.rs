@@ -28,7 +28,7 @@ pub(super) fn create_samples(document: &str) -> io::Result<()> {
         let text = WELCOME.replace(CHART_ID, &chart_id()?);
         edit(FIRST_DOCUMENT, &format!(r#"[{{"do": "append", "text": {text:?}}}]"#))?;
         send(
-            &format!("POST /documents/{FIRST_DOCUMENT}/comments"),
+            &format!("POST /api/v1/documents/{FIRST_DOCUMENT}/comments"),
             &format!(r#"{{"do": "add", "find": "add a comment", "name": "{AUTHOR}", "text": "{COMMENT}"}}"#),
         )?;
     }
@@ -39,12 +39,12 @@ pub(super) fn create_samples(document: &str) -> io::Result<()> {
 /// Creates an empty document. Returns false if the id is taken or invalid.
 fn create(kind: &str, id: &str, title: &str) -> io::Result<bool> {
     let body = format!(r#"{{"kind": "{kind}", "id": "{id}", "title": "{title}"}}"#);
-    Ok(send("POST /documents", &body)?.starts_with("HTTP/1.1 2"))
+    Ok(send("POST /api/v1/documents", &body)?.starts_with("HTTP/1.1 2"))
 }
 
 /// The id of the budget's chart. Empty if the user has deleted the chart.
 fn chart_id() -> io::Result<String> {
-    let response = send("GET /documents/budget/charts", "")?;
+    let response = send("GET /api/v1/documents/budget/charts", "")?;
     let id = response.split_once("/charts/").and_then(|(_, rest)| rest.split('"').next());
     Ok(id.unwrap_or_default().to_owned())
 }
@@ -54,7 +54,7 @@ fn chart_id() -> io::Result<String> {
 fn edit(document: &str, commands: &str) -> io::Result<()> {
     let id = format!("samples:{}:{document}:{}", std::process::id(), commands.len());
     let request = format!(
-        r#"{{"id": "{id}", "reply": "{id}", "op": "edit", "document": "{document}", "name": "{AUTHOR}",
+        r#"{{"id": "{id}", "reply": "{id}", "op": "commands", "document": "{document}", "name": "{AUTHOR}",
             "commands": {commands}}}"#
     );
     // RESP3 lets a subscriber publish.

@@ -71,14 +71,28 @@ impl Engine {
 
     /// The reason this replica could not replace its primary automatically, if there is one.
     pub fn election_obstacle(&self) -> Option<&'static str> {
+        if let Some(why) = self.own_obstacle() {
+            Some(why)
+        } else if !self.is_majority_reachable() {
+            Some("too few primaries of other shards are reachable to form a majority")
+        } else {
+            None
+        }
+    }
+
+    /// True if this replica could be elected, provided that a majority is reachable.
+    pub fn is_eligible_replica(&self) -> bool {
+        self.own_obstacle().is_none()
+    }
+
+    /// The reason this node's log or settings rule out its election, if there is one.
+    fn own_obstacle(&self) -> Option<&'static str> {
         if let Some(why) = self.log_obstacle() {
             Some(why)
         } else if self.settings.replica_priority == 0 {
             Some("replica-priority is 0")
         } else if self.settings.replica_no_failover {
             Some("cluster-replica-no-failover is enabled")
-        } else if !self.is_majority_reachable() {
-            Some("too few primaries of other shards are reachable to form a majority")
         } else {
             None
         }

@@ -135,7 +135,7 @@ impl From<CallError> for HttpError {
                 "NOTFOUND" => StatusCode::NOT_FOUND,
                 "OOM" => StatusCode::INSUFFICIENT_STORAGE,
                 "MISCONF" => StatusCode::INTERNAL_SERVER_ERROR,
-                "ERR" if refusal.detail().starts_with("cluster-proxy") => StatusCode::BAD_GATEWAY,
+                "UNREACHABLE" | "PROXYERR" => StatusCode::BAD_GATEWAY,
                 "ERR" if !error.is_transient() => StatusCode::BAD_REQUEST,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             },

@@ -157,6 +157,7 @@ fn replica_abandons_silent_link_and_reports_why_it_cannot_be_elected() {
     primary.process().unwrap().pause();
     wait::until("it closes the link", || replication_field(replica, "master_link_status:") == "down");
     assert_eq!(replication_field(replica, "election_blocked_by:"), "replica-priority is 0");
+    assert_eq!(replication_field(replica, "election_eligible:"), "0");
     let log = fs::read_to_string(replica.log_path()).unwrap();
     assert!(log.contains("cannot be elected: replica-priority is 0"), "{log}");
     primary.process().unwrap().resume();

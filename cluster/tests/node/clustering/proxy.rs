@@ -457,7 +457,7 @@ fn frozen_node_delays_only_requests_forwarded_to_it() {
     let slowest = slowest.max().unwrap();
     assert!(slowest < Duration::from_secs(1), "{slowest:?}");
     let answer = format!("{:?}", stuck.read());
-    assert!(answer.starts_with("-ERR cluster-proxy: the outcome is unknown"), "{answer}");
+    assert!(answer.starts_with("-UNCONFIRMED cluster-proxy: the outcome is unknown"), "{answer}");
     assert!(since.elapsed() < Duration::from_secs(15), "{:?}", since.elapsed());
     cluster.node(1).process().unwrap().resume();
     cluster.wait_until_healthy();

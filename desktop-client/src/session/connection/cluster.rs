@@ -40,7 +40,7 @@ type SaveFuture = Pin<Box<dyn Future<Output = u64> + Send>>;
 ///
 /// # Errors
 ///
-/// Returns [`ConnectionError::Refused`] if the address or login is rejected, or
+/// Returns [`ConnectionError::Rejected`] if the address or login is rejected, or
 /// [`ConnectionError::Unreachable`] if the cluster does not respond or the document cannot be read.
 pub async fn connect(
     url: &str,
@@ -48,7 +48,7 @@ pub async fn connect(
     kind: DocumentKind,
 ) -> Result<DocumentConnection, ConnectionError> {
     let unreachable = |error: ClientError| match error {
-        ClientError::Auth { .. } => ConnectionError::Refused(to_sentence(&error.to_string())),
+        ClientError::Auth { .. } => ConnectionError::Rejected(to_sentence(&error.to_string())),
         _ => ConnectionError::Unreachable(error.to_string()),
     };
     let client = Client::connect(config(url)?).await.map_err(unreachable)?;
@@ -86,7 +86,7 @@ pub async fn connect(
 /// because a user is waiting for the result.
 pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionError> {
     let mut config: ClientConfig =
-        url.parse().map_err(|error| ConnectionError::Refused(format!("{url}: {error}")))?;
+        url.parse().map_err(|error| ConnectionError::Rejected(format!("{url}: {error}")))?;
     config.connect_deadline = CONNECT_DEADLINE / 2;
     config.call_deadline = CONNECT_DEADLINE;
     config.reply_deadline = CONNECT_DEADLINE / 2;

@@ -46,10 +46,10 @@ pub enum ConnectionError {
     /// The server rejected the connection or is not trusted. Contains a user-facing message. The user can
     /// keep editing, and the room retries later.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     /// The user does not have access to the document. Contains a user-facing message.
     #[error("{0}")]
-    Barred(String),
+    AccessDenied(String),
     /// The document already exists with a different kind.
     #[error("the document is a {}", .0.as_str())]
     OtherKind(DocumentKind),
@@ -68,9 +68,9 @@ impl DocumentConnection {
 ///
 /// # Errors
 ///
-/// Returns [`ConnectionError::Unreachable`] if the server does not respond, [`ConnectionError::Refused`] if
-/// it is not trusted or rejects the connection, or [`ConnectionError::Barred`] if the token does not grant
-/// access to the document.
+/// Returns [`ConnectionError::Unreachable`] if the server does not respond, [`ConnectionError::Rejected`] if
+/// it is not trusted or rejects the connection, or [`ConnectionError::AccessDenied`] if the token does not
+/// grant access to the document.
 pub async fn connect(
     server: ServerAddress,
     document: DocumentId,

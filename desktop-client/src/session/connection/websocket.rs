@@ -25,8 +25,8 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::i18n::tr;
 use crate::session::connect;
+use crate::session::error_message::{close_message, problem_message};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
-use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
 use crate::session::server::ServiceAddress;
 use crate::session::url::path_segment;
@@ -35,7 +35,7 @@ use crate::session::url::path_segment;
 const CLOSED_AS_DELETED: u16 = 4410;
 
 /// The close codes that the service sends when a user's access is denied or revoked.
-const CLOSED_WITHOUT_RIGHT: [u16; 2] = [4401, 4403];
+const CLOSED_WITHOUT_ACCESS: [u16; 2] = [4401, 4403];
 
 /// Returns true if the close code means the server rejected a message, so reconnecting will not help: a
 /// policy violation, an oversized message (RFC 6455, 7.4.1), or the equivalent of an HTTP 4xx.
@@ -50,8 +50,8 @@ type Socket = WebSocketStream<TcpStream>;
 /// # Errors
 ///
 /// Returns [`ConnectionError::Unreachable`] if the service does not respond or closes the connection,
-/// [`ConnectionError::Refused`] if it is not trusted or rejects the handshake, or [`ConnectionError::Barred`]
-/// if the token does not grant access to the document.
+/// [`ConnectionError::Rejected`] if it is not trusted or rejects the handshake, or
+/// [`ConnectionError::AccessDenied`] if the token does not grant access to the document.
 pub async fn connect(
     service: &ServiceAddress,
     document: &DocumentId,
@@ -65,8 +65,8 @@ pub async fn connect(
     let first =
         first.and_then(Result::ok).ok_or(ConnectionError::Unreachable("the connection was closed".into()))?;
     let access = match &first {
-        Frame::Close(Some(frame)) if CLOSED_WITHOUT_RIGHT.contains(&frame.code.into()) => {
-            return Err(ConnectionError::Barred(to_sentence(&frame.reason)));
+        Frame::Close(Some(frame)) if CLOSED_WITHOUT_ACCESS.contains(&frame.code.into()) => {
+            return Err(ConnectionError::AccessDenied(close_message(&frame.reason)));
         }
         Frame::Close(frame) if frame.as_ref().is_none_or(|frame| !is_rejection(frame.code.into())) => {
             return Err(ConnectionError::Unreachable("the server is rejecting connections".into()));
@@ -132,14 +132,14 @@ fn rejection_error(answer: &Response<Option<Vec<u8>>>) -> ConnectionError {
     match status {
         // A proxy returns this while the service restarts.
         _ if status.is_server_error() => ConnectionError::Unreachable(status.to_string()),
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ConnectionError::Barred(
-            body["error"]
-                .as_str()
-                .map_or(tr("You don’t have permission to open this document.").to_owned(), to_sentence),
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ConnectionError::AccessDenied(
+            problem_message(&body)
+                .unwrap_or_else(|| tr("You don’t have permission to open this document.").to_owned()),
         ),
-        _ => {
-            ConnectionError::Refused(tr!("No RustiDocs server was found at this address ({status}).", status))
-        }
+        _ => ConnectionError::Rejected(tr!(
+            "No RustiDocs server was found at this address ({status}).",
+            status
+        )),
     }
 }
 
@@ -199,10 +199,10 @@ impl Reader<'_> {
                 tracing::info!(code, %reason, "connection closed by the server");
                 if code == CLOSED_AS_DELETED {
                     self.forward(RoomInboundMessage::Deleted).await;
-                } else if CLOSED_WITHOUT_RIGHT.contains(&code) {
-                    self.forward(RoomInboundMessage::Barred(reason.as_str().to_owned())).await;
+                } else if CLOSED_WITHOUT_ACCESS.contains(&code) {
+                    self.forward(RoomInboundMessage::AccessDenied(close_message(&reason))).await;
                 } else if is_rejection(code) {
-                    self.forward(RoomInboundMessage::Refused(reason.as_str().to_owned())).await;
+                    self.forward(RoomInboundMessage::Rejected(reason.as_str().to_owned())).await;
                 }
                 return Err("the server closed the connection");
             }
@@ -313,7 +313,7 @@ mod tests {
                 socket.close(Some(frame)).await.unwrap();
             });
             let received = runtime.block_on(async { connection.unwrap().from_server.recv().await });
-            assert_eq!(received, Some(RoomInboundMessage::Refused(reason.into())), "{code}");
+            assert_eq!(received, Some(RoomInboundMessage::Rejected(reason.into())), "{code}");
         }
     }
 
@@ -325,13 +325,14 @@ mod tests {
 
     #[test]
     fn connect_returns_the_access_level_or_a_rejection_reason() {
-        let revoked = || CloseFrame { code: 4401.into(), reason: "this link was revoked".into() };
+        let revoked =
+            || CloseFrame { code: 4401.into(), reason: "link_revoked: this link was revoked".into() };
         let (_, connection) = connect_to_mock(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
             socket.close(Some(revoked())).await.unwrap();
         });
         assert!(
-            matches!(&connection, Err(ConnectionError::Barred(why)) if why == "This link was revoked."),
+            matches!(&connection, Err(ConnectionError::AccessDenied(why)) if why == "This link was revoked. Ask for a new one."),
             "{connection:?}"
         );
 
@@ -344,7 +345,10 @@ mod tests {
         assert_eq!(connection.access.role, AccessRole::Read);
         let mut received = || runtime.block_on(connection.from_server.recv());
         assert!(matches!(received(), Some(RoomInboundMessage::Access(_))));
-        assert_eq!(received(), Some(RoomInboundMessage::Barred("this link was revoked".into())));
+        assert_eq!(
+            received(),
+            Some(RoomInboundMessage::AccessDenied("This link was revoked. Ask for a new one.".into()))
+        );
     }
 
     #[test]
@@ -376,7 +380,7 @@ mod tests {
                 tokio::join!(connect(&service, &document), server)
             });
             assert!(connection.0.is_ok() == is_believed && connection.1 == is_believed, "{connection:?}");
-            if let Err(ConnectionError::Refused(why)) = connection.0 {
+            if let Err(ConnectionError::Rejected(why)) = connection.0 {
                 assert!(why.contains("an unknown authority"), "{why}");
             } else {
                 assert!(is_believed, "{connection:?}");
@@ -388,22 +392,22 @@ mod tests {
     fn only_http_responses_are_treated_as_rejections() {
         let (_, connection) = connect_to_mock(async |stream| drop(stream));
         assert!(matches!(connection, Err(ConnectionError::Unreachable(_))), "{connection:?}");
-        let answered = |answer: &'static str| {
+        let answered = |answer: &str| {
             let (_, connection) = connect_to_mock(async |mut stream| {
                 assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
                 stream.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.unwrap();
             });
             connection.unwrap_err()
         };
-        let refused =
-            answered("403 Forbidden\r\ncontent-length: 29\r\n\r\n{\"error\":\"not known as docs\"}");
+        let body = r#"{"code":"forbidden_origin","detail":"not known as docs"}"#;
+        let refused = answered(&format!("403 Forbidden\r\ncontent-length: {}\r\n\r\n{body}", body.len()));
         assert!(
-            matches!(&refused, ConnectionError::Barred(why) if why == "Not known as docs."),
+            matches!(&refused, ConnectionError::AccessDenied(why) if why.contains("requests at this address")),
             "{refused:?}"
         );
         let other = answered("404 Not Found\r\ncontent-length: 0\r\n\r\n");
         assert!(
-            matches!(&other, ConnectionError::Refused(why) if why.contains("No RustiDocs server")),
+            matches!(&other, ConnectionError::Rejected(why) if why.contains("No RustiDocs server")),
             "{other:?}"
         );
         let starting = answered("502 Bad Gateway\r\ncontent-length: 0\r\n\r\n");

@@ -46,7 +46,7 @@ impl ClusterDirectory {
         title: &str,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
         let id = id.map_or_else(|| random_id().parse(), Ok);
-        let id = id.map_err(|_| DirectoryError::Refused(tr("Couldn’t create the document.").into()))?;
+        let id = id.map_err(|_| DirectoryError::Rejected(tr("Couldn’t create the document.").into()))?;
         with_timeout(DIRECTORY_DEADLINE, async {
             let catalog = self.catalog().await?;
             let meta = Meta { kind, title: title.to_owned(), ..Meta::default_for(&id, now_ms()) };
@@ -113,7 +113,7 @@ async fn with_timeout<T>(
         Ok(Ok(done)) => Ok(done),
         Ok(Err(ClientError::Server(error))) => {
             tracing::info!(%error, "directory request rejected");
-            Err(DirectoryError::Refused(tr("The server rejected the request.").into()))
+            Err(DirectoryError::Rejected(tr("The server rejected the request.").into()))
         }
         Ok(Err(error)) => {
             tracing::info!(%error, "directory is unreachable");

@@ -39,6 +39,7 @@ pub struct DocumentEntry {
 #[serde(default)]
 pub struct DocumentDetails {
     /// Last modification time, in Unix milliseconds.
+    #[serde(deserialize_with = "rustidocs_document::api::millis::deserialize")]
     pub modified: u64,
     /// The user's role for this document.
     pub role: Option<AccessRole>,
@@ -109,13 +110,13 @@ pub enum DirectoryError {
     Unreachable,
     /// The server rejected the request or is not trusted.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     /// The server cannot handle the request right now. A retry may succeed.
     #[error("{0}")]
     Unavailable(String),
     /// The user does not have the required permission.
     #[error("{0}")]
-    Barred(String),
+    AccessDenied(String),
 }
 
 /// A client for the document list.
@@ -185,7 +186,7 @@ impl Directory {
             let trash = format!("/trash/{}", super::url::path_segment(id.as_str()));
             match service.kind(id).await {
                 Ok(None) if service.call(Method::GET, &trash, Body::Empty).await.is_ok() => {
-                    return Err(DirectoryError::Barred(tr("This document was deleted.").to_owned()));
+                    return Err(DirectoryError::AccessDenied(tr("This document was deleted.").to_owned()));
                 }
                 Err(DirectoryError::Unreachable) => return Err(DirectoryError::Unreachable),
                 _ => {}
@@ -224,14 +225,14 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// Returns [`DirectoryError::Refused`] if there is no document service, or
+    /// Returns [`DirectoryError::Rejected`] if there is no document service, or
     /// [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server rejects the
     /// request, for example because of a missing permission.
     pub async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         match self {
             Directory::Service(service) => service.call(method, path, body).await,
             Directory::Cluster(_) => {
-                Err(DirectoryError::Refused(tr("This feature requires a RustiDocs server.").to_owned()))
+                Err(DirectoryError::Rejected(tr("This feature requires a RustiDocs server.").to_owned()))
             }
         }
     }

@@ -11,20 +11,20 @@ use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shared::names::DocumentId;
+use shared::names::{API_PREFIX, DocumentId};
 
 use super::{DirectoryError, DocumentEntry, ListFilter, Listing, Meta};
 use crate::i18n::tr;
 use crate::session::Body;
 use crate::session::connect::connect;
 use crate::session::connection::ConnectionError;
+use crate::session::error_message::problem_message;
 use crate::session::limits::{
     CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX, FILE_DEADLINE,
     SEARCH_DEADLINE,
 };
-use crate::session::notice::to_sentence;
 use crate::session::server::ServiceAddress;
-use crate::session::url::path_segment;
+use crate::session::url::{document_path, path_segment};
 
 const DOCUMENTS: &str = "/documents";
 
@@ -39,7 +39,7 @@ type JsonResponse = (StatusCode, Value);
 /// The document list response. Fields from other versions are ignored.
 #[derive(Debug, Deserialize)]
 struct ListResponse {
-    documents: Vec<Value>,
+    data: Vec<Value>,
     role: AccessRole,
     may_create: bool,
 }
@@ -53,14 +53,12 @@ impl ServiceDirectory {
             return Ok(bytes);
         }
         let value: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        match value["error"].as_str() {
-            words if matches!(status.as_u16(), 408 | 502..=504) => {
-                Err(words
-                    .map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(to_sentence(it))))
-            }
-            Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(rejection(&to_sentence(words))),
-            _ => check_status((status, value)).map(|_| bytes),
+        if matches!(status.as_u16(), 408 | 502..=504) {
+            return Err(
+                problem_message(&value).map_or(DirectoryError::Unreachable, DirectoryError::Unavailable)
+            );
         }
+        check_status((status, value)).map(|_| bytes)
     }
 
     pub(super) async fn list(
@@ -69,15 +67,18 @@ impl ServiceDirectory {
         deadline: Duration,
     ) -> Result<Listing, DirectoryError> {
         let (search, view) = (path_segment(&wanted.search), json!(wanted.view));
-        let mut path = format!("{DOCUMENTS}?search={search}&view={}", view.as_str().unwrap_or_default());
+        let mut path = format!(
+            "{DOCUMENTS}?limit={DIRECTORY_DOCUMENTS_MAX}&search={search}&view={}",
+            view.as_str().unwrap_or_default()
+        );
         path.extend(wanted.folder.as_deref().map(|folder| format!("&folder={}", path_segment(folder))));
         let answer = self.exchange(Method::GET, &path, None, deadline).await?;
         if answer.0 == StatusCode::NOT_FOUND {
             return Err(rejection(tr("No RustiDocs server was found at this address.")));
         }
-        let ListResponse { documents, role, may_create } = serde_json::from_value(check_status(answer)?)
+        let ListResponse { data, role, may_create } = serde_json::from_value(check_status(answer)?)
             .map_err(|_| rejection(tr("Couldn’t load the document list.")))?;
-        let metas = documents.into_iter().filter_map(|value| serde_json::from_value::<Meta>(value).ok());
+        let metas = data.into_iter().filter_map(|value| serde_json::from_value::<Meta>(value).ok());
         let entries = metas.filter_map(Meta::into_entry).take(DIRECTORY_DOCUMENTS_MAX).collect();
         Ok(Listing { entries, role, may_create })
     }
@@ -106,20 +107,21 @@ impl ServiceDirectory {
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         let wanted = json!({ "title": title });
-        check_status(self.exchange(Method::PATCH, &path(id), Some(&wanted), DIRECTORY_DEADLINE).await?)
-            .map(drop)
+        check_status(
+            self.exchange(Method::PATCH, &document_path(id.as_str()), Some(&wanted), DIRECTORY_DEADLINE)
+                .await?,
+        )
+        .map(drop)
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
-        let answer = self.exchange(Method::DELETE, &path(id), None, SEARCH_DEADLINE).await?;
+        let answer =
+            self.exchange(Method::DELETE, &document_path(id.as_str()), None, SEARCH_DEADLINE).await?;
         if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { check_status(answer).map(drop) }
     }
 
     pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
-        match self
-            .exchange(Method::GET, &format!("{}?format=info", path(id)), None, DIRECTORY_DEADLINE)
-            .await?
-        {
+        match self.exchange(Method::GET, &document_path(id.as_str()), None, DIRECTORY_DEADLINE).await? {
             (StatusCode::NOT_FOUND | StatusCode::FORBIDDEN, _) => Ok(None),
             (status, _) if status.is_server_error() => Err(DirectoryError::Unreachable),
             answer => Ok(Some(parse_entry(answer)?.kind)),
@@ -150,7 +152,7 @@ impl ServiceDirectory {
         let stream = timeout(CONNECT_DEADLINE, connect(&self.0.authority, self.0.encryption.as_ref())).await;
         let stream = match stream {
             Ok(Ok(stream)) => stream,
-            Ok(Err(ConnectionError::Refused(why))) => return Err(DirectoryError::Refused(why)),
+            Ok(Err(ConnectionError::Rejected(why))) => return Err(DirectoryError::Rejected(why)),
             _ => return Err(DirectoryError::Unreachable),
         };
         let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
@@ -163,7 +165,7 @@ impl ServiceDirectory {
         };
         let mut request = Request::builder()
             .method(method)
-            .uri(format!("{}{path}", self.0.prefix))
+            .uri(format!("{}{API_PREFIX}{path}", self.0.prefix))
             .header(HOST, &self.0.authority)
             .header(CONTENT_TYPE, media_type);
         if let Some(token) = &self.0.token {
@@ -193,12 +195,8 @@ fn parse_entry(answer: JsonResponse) -> Result<DocumentEntry, DirectoryError> {
         .ok_or_else(|| rejection(tr("This document can’t be opened in this version of RustiDocs.")))
 }
 
-fn path(id: &DocumentId) -> String {
-    format!("{DOCUMENTS}/{}", path_segment(id.as_str()))
-}
-
 fn rejection(words: &str) -> DirectoryError {
-    DirectoryError::Refused(words.to_owned())
+    DirectoryError::Rejected(words.to_owned())
 }
 
 /// Returns the JSON body of a successful response.
@@ -207,20 +205,13 @@ fn check_status((status, value): JsonResponse) -> Result<Value, DirectoryError> 
         return Ok(value);
     }
     tracing::info!(%status, answer = %value, "directory request rejected");
-    Err(match status {
-        // The service explains what is wrong with the token, address or permissions.
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-            let words = value["error"].as_str();
-            DirectoryError::Barred(
-                words.map_or(tr("You don’t have permission to do this.").to_owned(), to_sentence),
-            )
-        }
-        StatusCode::NOT_FOUND => rejection(tr("This document no longer exists.")),
-        StatusCode::CONFLICT => rejection(tr("A document with this name already exists.")),
-        StatusCode::SERVICE_UNAVAILABLE | StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT => {
-            rejection(tr("Server storage is temporarily unavailable. Try again in a moment."))
-        }
-        _ => rejection(tr("The server rejected the request.")),
+    let message = problem_message(&value);
+    Err(match status.as_u16() {
+        401 | 403 => DirectoryError::AccessDenied(
+            message.unwrap_or_else(|| tr("You don’t have permission to do this.").into()),
+        ),
+        502..=504 => rejection(message.as_deref().unwrap_or(tr("Can’t connect to the server."))),
+        _ => rejection(message.as_deref().unwrap_or(tr("The server rejected the request."))),
     })
 }
 

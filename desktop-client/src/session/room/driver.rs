@@ -290,7 +290,7 @@ impl Driver {
                     self.room.on_access_denied(tr("This document was deleted.").to_owned());
                 }
                 RoomInboundMessage::Deleted => self.on_deleted(),
-                RoomInboundMessage::Refused(ref why) => self.on_change_rejected(why),
+                RoomInboundMessage::Rejected(ref why) => self.on_change_rejected(why),
                 // The document becomes available offline after its first download.
                 RoomInboundMessage::Synced if !self.room.ready => self.copy_at = Some(Instant::now()),
                 RoomInboundMessage::Synced => self.needs_repair |= self.is_copy_final,
@@ -350,8 +350,8 @@ impl Driver {
                         Some(kind) => self.on_kind_mismatch(kind),
                         None => self.room.set_connection_error(None),
                     },
-                    ConnectionError::Refused(why) => self.room.set_connection_error(Some(why)),
-                    ConnectionError::Barred(why) => {
+                    ConnectionError::Rejected(why) => self.room.set_connection_error(Some(why)),
+                    ConnectionError::AccessDenied(why) => {
                         self.room.on_access_denied(why);
                         self.attempt_at = Instant::now() + REFUSED_WAIT;
                     }
@@ -530,8 +530,8 @@ async fn try_connect(
             Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => {
                 return Err(ConnectionError::Unreachable("the server is not responding".into()));
             }
-            Err(DirectoryError::Refused(why)) => return Err(ConnectionError::Refused(why)),
-            Err(DirectoryError::Barred(why)) => return Err(ConnectionError::Barred(why)),
+            Err(DirectoryError::Rejected(why)) => return Err(ConnectionError::Rejected(why)),
+            Err(DirectoryError::AccessDenied(why)) => return Err(ConnectionError::AccessDenied(why)),
         }
     }
     connection::connect(server, document, kind).await

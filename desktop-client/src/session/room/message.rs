@@ -43,8 +43,8 @@ pub enum RoomInboundMessage {
     /// The document was deleted for everyone.
     Deleted,
     /// The server rejected a message and is closing the connection. Contains the reason given by the server.
-    Refused(String),
+    Rejected(String),
     /// The server is closing the connection because the user does not have permission or has lost access.
-    /// Contains the reason given by the server.
-    Barred(String),
+    /// Contains a user-facing message.
+    AccessDenied(String),
 }

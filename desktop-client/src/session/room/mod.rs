@@ -24,7 +24,6 @@ use shared::protocol::state_vector::ClientId;
 
 use super::collaborator::Collaborator;
 use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
-use super::notice::to_sentence;
 use super::pending::{LocalEdit, PendingEdits};
 use super::presence::RoomPresence;
 use super::saving::SaveTracker;
@@ -216,10 +215,10 @@ impl Room {
             RoomInboundMessage::Presence(update) => self.presence.receive(&update, now_ms),
             RoomInboundMessage::PresenceAsked => self.presence.on_query(),
             RoomInboundMessage::Access(access) => self.set_access(access),
-            RoomInboundMessage::Barred(why) => self.on_access_denied(to_sentence(&why)),
+            RoomInboundMessage::AccessDenied(why) => self.on_access_denied(why),
             // The driver closes the room or notifies the user.
             RoomInboundMessage::Deleted => {}
-            RoomInboundMessage::Refused(_) => self.refused = !self.pending.is_empty(),
+            RoomInboundMessage::Rejected(_) => self.refused = !self.pending.is_empty(),
             RoomInboundMessage::Saved(number) => {
                 self.refused = false;
                 let news = self.pending.mark_saved_through(number);

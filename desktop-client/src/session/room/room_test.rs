@@ -111,11 +111,11 @@ fn edits_stay_queued_until_write_access_is_restored() {
     assert_eq!(sequence_numbers(&drain_messages(&mut room, 0)), [1]);
 
     // Access is revoked before the edit is saved.
-    room.on_message(RoomInboundMessage::Barred("this link was revoked: ask for a new one".into()), 0);
+    room.on_message(RoomInboundMessage::AccessDenied("This link was revoked. Ask for a new one.".into()), 0);
     room.on_disconnect(1);
     room.set_connection_error(None);
     let status = room.status(NOW_MS);
-    assert_eq!(status.trouble.as_deref(), Some("This link was revoked: ask for a new one."));
+    assert_eq!(status.trouble.as_deref(), Some("This link was revoked. Ask for a new one."));
     assert_eq!((status.unsaved, status.can_write()), (1, false));
     room.on_connect(writer);
     assert_eq!(sequence_numbers(&drain_messages(&mut room, 2)), [1]);

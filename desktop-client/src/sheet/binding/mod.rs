@@ -22,7 +22,7 @@ use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_editor::comments::CellAnchor;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{Command, Operation};
+use rustidocs_editor::{Gesture, SavedFilter};
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::{CellKey, PersonalFilters, Sheet, SheetId, Workbook, WorkbookChange};
 
@@ -68,7 +68,7 @@ pub enum BindingEvent {
     /// A message for the user, such as the reason for a rejection.
     Message(String),
     /// The user's personal filters changed. These commands restore them.
-    Filters(Vec<Command>),
+    Filters(Vec<SavedFilter>),
     /// A background job started or stopped using the document.
     Busy(bool),
     /// The document is no longer usable.
@@ -281,12 +281,12 @@ impl Binding {
 
     /// Undoes the last local edit.
     pub(super) fn undo(self: &Rc<Self>) {
-        self.run(Operation::Undo);
+        self.run(Gesture::Undo);
     }
 
     /// Redoes the last undone edit.
     pub(super) fn redo(self: &Rc<Self>) {
-        self.run(Operation::Redo);
+        self.run(Gesture::Redo);
     }
 
     /// Returns whether undo and redo are available.

@@ -16,14 +16,14 @@ use crate::ui::controls;
 /// Handlers for the tab menu. They apply to the current sheet.
 pub(super) const ACTIONS: &[(&str, ActionFn)] = &[
     ("renameSheet", Binding::prompt_rename),
-    ("duplicateSheet", |binding| binding.run(Operation::DuplicateSheet)),
+    ("duplicateSheet", |binding| binding.run(Operation::DuplicateSheet { name: None })),
     ("hideSheet", |binding| binding.run(Operation::ChangeSheet { change: SheetChange::Hidden(true) })),
     ("deleteSheet", Binding::delete_sheet),
     ("moveSheetLeft", |it| {
-        it.adjacent_tab(-1).into_iter().for_each(|to| it.run(Operation::MoveSheet { to }))
+        it.adjacent_tab(-1).into_iter().for_each(|to| it.run(Operation::MoveSheet { position: to }))
     }),
     ("moveSheetRight", |it| {
-        it.adjacent_tab(1).into_iter().for_each(|to| it.run(Operation::MoveSheet { to }))
+        it.adjacent_tab(1).into_iter().for_each(|to| it.run(Operation::MoveSheet { position: to }))
     }),
 ];
 
@@ -32,9 +32,11 @@ impl Binding {
         match event {
             TabEvent::Show(place) => self.switch_to_tab(place),
             _ if !self.editable.get() => {}
-            TabEvent::Add => self.run(Operation::AddSheet),
+            TabEvent::Add => self.run(Operation::AddSheet { name: None }),
             TabEvent::Rename => self.prompt_rename(),
-            TabEvent::Move(sheet, to) => self.run_with_callback(&sheet, Operation::MoveSheet { to }, |_| {}),
+            TabEvent::Move(sheet, to) => {
+                self.run_with_callback(&sheet, Operation::MoveSheet { position: to }, |_| {})
+            }
             TabEvent::Menu(x) => {
                 self.end_typing();
                 self.focus();

@@ -6,7 +6,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::CalcValue;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{CommandRejection, Operation, RangeRef};
+use rustidocs_editor::{CommandRejection, Gesture, Operation, RangeRef};
 use rustidocs_sheet::properties::PageSetup;
 use rustidocs_sheet::{EditError, SheetChange, StyleChange};
 
@@ -22,15 +22,15 @@ pub(super) const ACTIONS: &[(&str, ActionFn)] = &[
     ("undo", Binding::undo),
     ("redo", Binding::redo),
     ("painter", Binding::toggle_painter),
-    ("bold", |binding| binding.run_on_selected_ranges(|range| Operation::Bold { range })),
-    ("italic", |binding| binding.run_on_selected_ranges(|range| Operation::Italic { range })),
-    ("underline", |binding| binding.run_on_selected_ranges(|range| Operation::Underline { range })),
-    ("strike", |binding| binding.run_on_selected_ranges(|range| Operation::Strike { range })),
+    ("bold", |binding| binding.run_on_selected_ranges(|range| Gesture::Bold { range }.into())),
+    ("italic", |binding| binding.run_on_selected_ranges(|range| Gesture::Italic { range }.into())),
+    ("underline", |binding| binding.run_on_selected_ranges(|range| Gesture::Underline { range }.into())),
+    ("strike", |binding| binding.run_on_selected_ranges(|range| Gesture::Strike { range }.into())),
     ("merge", Binding::merge),
     ("conditions", Binding::open_conditions),
     ("link", Binding::prompt_link),
     ("table", |binding| binding.run(Operation::MakeTable { range: binding.range_ref() })),
-    ("freeze", |binding| binding.run(Operation::FreezePanes { at: binding.selection().active.into() })),
+    ("freeze", |binding| binding.run(Gesture::FreezePanes { cell: binding.selection().active.into() })),
     ("more", |it| it.open_menu(GridPart::Cell(it.selection().active), it.parts.grid.width().into(), 0.0)),
 ];
 
@@ -178,7 +178,7 @@ impl Binding {
         match event {
             ToolEvent::Action(id) => self.run_action(id),
             ToolEvent::Format(change) => {
-                self.run_on_selected_ranges(|range| Operation::Format { range, change: change.clone() })
+                self.run_on_selected_ranges(|range| Operation::format(range, change.clone()))
             }
             ToolEvent::Sheet(sheet, change) => {
                 self.run_with_callback(&sheet, Operation::ChangeSheet { change }, |_| {})
@@ -232,8 +232,7 @@ impl Binding {
             let binding = Rc::clone(self);
             custom_format::show_dialog(&window, &code, number, locale, move |code| {
                 let code = Some(code).filter(|code| !code.is_empty());
-                binding
-                    .run(Operation::Format { range: binding.range_ref(), change: StyleChange::Number(code) });
+                binding.run(Operation::format(binding.range_ref(), StyleChange::Number(code)));
             });
         }
     }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_editor::Operation;
+use rustidocs_editor::style::CellStyle;
 use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{CellRange, Sheet, Workbook};
@@ -124,9 +125,15 @@ fn form(dialog: &Rc<Dialog>, range: CellRange) -> gtk::Box {
     colors.attach(&add, COLORS_IN_ROW, 0, 1, 2);
     add.connect_clicked(weak::signal(dialog, move |dialog| {
         let Some(shade) = shade.get() else { return };
-        let values = values.iter().map(|entry| entry.text().into()).collect();
-        let (test, style) = (chosen(&test), shade.style().into());
-        match (dialog.ask)(Operation::AddRule { range: range.into(), test, values, style }) {
+        let operands = values.iter().map(|entry| entry.text().into()).collect();
+        let test = chosen(&test);
+        let colors = shade.style();
+        let style = Box::new(CellStyle {
+            color: Some(colors.color),
+            fill: Some(colors.fill),
+            ..CellStyle::default()
+        });
+        match (dialog.ask)(Operation::AddRule { range: range.into(), test, operands, style }) {
             Some(rules) => show(dialog, rules),
             None => {
                 dialog.error.set_label(tr("Enter a valid value for this condition, such as a number."));

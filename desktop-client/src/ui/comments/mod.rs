@@ -136,7 +136,7 @@ struct DocumentThreads {
     subject: Rc<dyn CommentTarget>,
     status: DocumentStatus,
     threads: Vec<Thread>,
-    revision: String,
+    change_token: String,
     active: Option<String>,
     /// The thread at the caret as of the last check.
     at_caret: Option<String>,
@@ -239,14 +239,14 @@ impl Comments {
         let _watch = self
             .store()
             .map(|store| Watch::new(store.api.clone(), ChangeTopic::Document(id.to_string()), changed));
-        let (status, revision, at_caret, is_current) = Default::default();
+        let (status, change_token, at_caret, is_current) = Default::default();
         self.open.replace(Some(DocumentThreads {
             id,
             kind,
             subject,
             status,
             threads,
-            revision,
+            change_token,
             active: None,
             at_caret,
             is_current,
@@ -319,7 +319,7 @@ impl Comments {
         let this = Rc::clone(self);
         relm4::spawn_local(async move {
             // If the member list cannot be loaded, the user can still type a name manually.
-            let Ok::<Vec<TeamMember>, _>(members) = store.api.fetch_field("/members", "members").await else {
+            let Ok::<Vec<TeamMember>, _>(members) = store.api.list("/members").await else {
                 return;
             };
             let is_person = |it: &TeamMember| matches!(it.state, MemberState::Active | MemberState::Invited);

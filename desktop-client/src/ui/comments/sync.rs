@@ -51,16 +51,18 @@ impl Comments {
 
     async fn read(&self, store: &Rc<CommentStore>) {
         let online = |open: &&DocumentThreads| open.status.connection == ConnectionStatus::Online;
-        let open = self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.revision.clone()));
+        let open =
+            self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.change_token.clone()));
         let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };
         let list = store.read(&id, &name, &known).await;
         if let Some(open) = self.open.borrow_mut().as_mut().filter(|open| open.id == id) {
             open.is_current = list.is_ok();
         }
         // The status bar reports a lost connection.
-        if let Ok(ThreadList { revision, threads: Some(threads) }) = list {
+        if let Ok(ThreadList { page, change_token, unchanged: false }) = list {
             self.update_if_current(store, id.as_str(), |open| {
-                (open.revision, open.threads) = (revision, threads)
+                open.change_token = change_token;
+                open.threads = page.data;
             });
         }
     }

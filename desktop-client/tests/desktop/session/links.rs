@@ -32,15 +32,15 @@ fn expired_or_missing_token_shows_an_error() {
         "Authorization: Bearer {}",
         expired.split_once('#').expect("the link should contain a token").1
     );
-    let list = format!("http://{}/documents", backend.service.address());
+    let list = format!("http://{}/api/v1/documents", backend.service.address());
     wait::until("the link has expired", || {
         let answer = Command::new("curl").args(["-s", "--noproxy", "*", "-H", &token, &list]).output();
         String::from_utf8_lossy(&answer.expect("curl should be installed").stdout).contains("has expired")
     });
     let without_token = format!("http://{}/d/notes", backend.service.address());
     for (link, banner) in [
-        (expired, "This link or token has expired: ask for a new one."),
-        (without_token, "A token is required: open a link that was shared with you."),
+        (expired, "This link or session has expired. Ask for a new link, or sign in again."),
+        (without_token, "Sign in, or open a link that was shared with you."),
     ] {
         let mut ana = SessionClient::open(&backend, "Ana", &[&link]);
         ana.wait_for_banner(banner);

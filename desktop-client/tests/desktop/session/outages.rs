@@ -109,7 +109,7 @@ fn offline_text_is_not_merged_into_spreadsheet_with_same_id() {
     let mut ana = SessionClient::sheet(&backend, "Ana", "R&D");
     ana.wait_saved();
     assert_eq!(ana.cell("A1"), "");
-    let roots = backend.service.get("/roots/R%26D").unwrap();
+    let roots = backend.service.get("/documents/R%26D/roots").unwrap();
     assert!(roots.contains(r#""count":0"#), "{roots}");
 }
 
@@ -155,8 +155,8 @@ fn only_starred_and_recent_documents_are_available_offline() {
         request("POST", "/documents", &format!(r#"{{"id":"{id}","kind":"sheet"}}"#));
         request("PUT", &format!("/documents/{id}/values/A1"), r#"{"values":[["data"]]}"#);
     }
-    request("PUT", "/stars/starred", "");
-    request("PUT", "/recent/recent", "");
+    request("PUT", "/documents/starred/star", "");
+    request("PUT", "/documents/recent/recent", "");
     let server: ServerAddress = backend.url().parse().unwrap();
     let folder = StateDir::new(&backend.dir().join("state-Ana"), &server.to_string());
     SessionClient::text(&backend, "Ana", "notes").wait_for("the downloads finish", |_| {
@@ -189,8 +189,8 @@ fn starred_document_stays_current_after_the_user_leaves_it() {
     let session = ana.session.as_mut().unwrap();
     session.open("other".parse().unwrap(), DocumentKind::Text, true).unwrap();
     for (method, path, body) in [
-        ("POST", "/documents/notes/edits", r#"[{"do":"append","text":"news"}]"#),
-        ("PUT", "/stars/notes", ""),
+        ("POST", "/documents/notes/commands", r#"{"commands":[{"do":"append","text":"news"}]}"#),
+        ("PUT", "/documents/notes/star", ""),
     ] {
         let response = backend.service.request(method, path, body).unwrap();
         assert!(response.starts_with("HTTP/1.1 2"), "{response}");

@@ -6,14 +6,16 @@ use rustidocs_document::users::collaborator::Collaborator;
 use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
-use super::request::{ControlMessage, Op};
+use super::request::{CommandsRequest, ControlMessage, Op};
 use crate::auth::Claims;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery};
-use crate::replica::calls::{ApiCall, Problem};
+use crate::replica::calls::{ApiCall, CommandEnvelope, Problem};
 use crate::runtime::announce::publish;
 use crate::service::Service;
-use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
+use crate::store::catalog::{Catalog, CatalogError, NewDocument, validate_workspace};
+use crate::store::paging::PageQuery;
+use crate::store::search::SearchCriteria;
 
 /// Lifetime of a claim on a request. The first service instance to claim it handles it.
 const CLAIM_TTL: Duration = Duration::from_secs(10);
@@ -38,12 +40,7 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
     }
     let answer = match async { execute(replicas, op?).await }.await {
         Ok(value) => json!({ "id": id, "ok": value }),
-        Err(Problem { message, code, pointer: None, .. }) => {
-            json!({ "id": id, "error": message, "code": code })
-        }
-        Err(Problem { message, code, pointer, .. }) => {
-            json!({ "id": id, "error": message, "code": code, "pointer": pointer })
-        }
+        Err(problem) => json!({ "id": id, "error": problem.details() }),
     };
     publish(&service.client, reply.as_deref().unwrap_or(CONTROL_CHANNEL), &answer).await;
 }
@@ -63,8 +60,8 @@ async fn try_claim(service: &Service, id: &str) -> bool {
 
 async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
     // Anyone with cluster access has full permissions.
-    let (service, everybody) =
-        (replicas.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() });
+    let service = replicas.service();
+    let everybody = Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() };
     let read = async |document: String, locale: Option<String>, read| {
         let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(read))?;
         Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
@@ -88,9 +85,11 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
                 NewDocument { kind, id: document, title, workspace, keep_deleted, ..NewDocument::default() };
             Ok(json!(service.create(Catalog::build_meta(new)?, &everybody).await?))
         }
-        Op::List { workspace, search, offset, limit } => {
-            let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
-            Ok(json!({ "documents": documents }))
+        Op::List { workspace, search, limit, cursor } => {
+            let workspace = validate_workspace(workspace)?;
+            let page = PageQuery { limit, cursor };
+            let wanted = SearchCriteria { workspace, search, page, ..SearchCriteria::default() };
+            Ok(json!(service.finder.list(&everybody, &wanted).await?))
         }
         Op::Info { document } => Ok(document_info(service, &document_id(&document)?).await?),
         Op::Rename { document, title } => {
@@ -104,14 +103,15 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
         Op::Values { document, range, rendering, locale } => {
             read(document, locale, ReadOp::Values(range, rendering)).await
         }
-        Op::Tables { document } => read(document, None, ReadOp::Tables).await,
-        Op::Records { document, table, filter, from, limit, rendering, locale } => {
-            read(document, locale, ReadOp::Records(table, RecordQuery { filter, from, limit, rendering }))
-                .await
+        Op::Tables { document, limit, cursor } => {
+            read(document, None, ReadOp::Tables(PageQuery { limit, cursor })).await
         }
-        Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
-            let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
-            let mut call = ApiCall::from_commands(&everybody, commands, locale, if_match, key)?;
+        Op::Records { document, table, filter, cursor, limit, rendering, locale } => {
+            let page = PageQuery { limit, cursor };
+            read(document, locale, ReadOp::Records(table, RecordQuery { filter, page, rendering })).await
+        }
+        Op::Commands(CommandsRequest { document, name, envelope }) => {
+            let mut call = CommandEnvelope::parse(envelope.into())?.into_call(&everybody)?;
             call.options.author.name = name.map(|name| Collaborator::new(&name, None).name);
             Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
         }

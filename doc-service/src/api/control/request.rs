@@ -36,14 +36,13 @@ pub enum Op {
     List {
         /// The workspace, if not the default.
         workspace: Option<String>,
-        /// Text that the title must contain.
+        /// Words that the title or the content must contain.
         #[serde(default)]
         search: String,
-        /// Number of documents to skip.
-        #[serde(default)]
-        offset: usize,
         /// Maximum number of documents.
         limit: Option<usize>,
+        /// The `next_cursor` of the previous page.
+        cursor: Option<String>,
     },
     /// Returns the metadata of a document.
     Info {
@@ -78,6 +77,10 @@ pub enum Op {
     Tables {
         /// The document id.
         document: String,
+        /// Maximum number of tables.
+        limit: Option<usize>,
+        /// The `next_cursor` of the previous page.
+        cursor: Option<String>,
     },
     /// Lists records. See [`RecordQuery`](crate::replica::calls::call::RecordQuery).
     #[expect(missing_docs, reason = "the fields are those of the query")]
@@ -86,28 +89,26 @@ pub enum Op {
         table: String,
         #[serde(default)]
         filter: BTreeMap<String, Value>,
-        from: Option<String>,
+        cursor: Option<String>,
         limit: Option<usize>,
         #[serde(default, rename = "as")]
         rendering: Rendering,
         locale: Option<String>,
     },
     /// Runs editor commands.
-    Edit {
-        /// The document id.
-        document: String,
-        /// The commands.
-        commands: Value,
-        /// The display name.
-        name: Option<String>,
-        /// Locale for parsing numbers and dates.
-        locale: Option<String>,
-        /// The `revision` from an earlier reply. The request fails if the document has been edited since
-        /// then.
-        if_match: Option<String>,
-        /// Makes it safe to retry the request with a different `id`.
-        idempotency_key: Option<String>,
-    },
+    Commands(CommandsRequest),
+}
+
+/// The fields of [`Op::Commands`].
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct CommandsRequest {
+    /// The document id.
+    pub document: String,
+    /// The author's display name. Other transports take it from the token.
+    pub name: Option<String>,
+    /// The fields of a [`CommandEnvelope`](crate::replica::calls::CommandEnvelope).
+    #[serde(flatten)]
+    pub envelope: Map<String, Value>,
 }
 
 /// A message on the control channel.

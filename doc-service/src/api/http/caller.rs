@@ -10,10 +10,10 @@ use axum::http::{HeaderMap, HeaderValue};
 use serde::de::DeserializeOwned;
 use shared::names::DocumentId;
 
-use super::documents::document_id;
-use super::{EmptyQuery, HttpError, HttpResult};
+use super::documents::DocumentPath;
+use super::{ApiState, EmptyQuery, HttpError, HttpResult};
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::auth::Claims;
+use crate::auth::{AccessRole, Claims};
 use crate::service::Service;
 
 /// Name of the member session cookie.
@@ -27,7 +27,12 @@ pub(super) const PROTOCOL: &str = "rustidocs";
 #[derive(Debug)]
 pub struct Caller<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub Q);
 
-/// Like [`Caller`], with the document id in the path. The handler must check the caller's role for it.
+/// Like [`Caller`], but requires the `admin` role for the whole service.
+#[derive(Debug)]
+pub struct GlobalAdmin<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub Q);
+
+/// Like [`Caller`], with the document id in the path. Only for routes where the caller may have no current
+/// role, such as the trash. All others use an extractor from [`super::documents::request`].
 #[derive(Debug)]
 pub struct DocumentCaller<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub DocumentId, pub Q);
 
@@ -35,11 +40,12 @@ pub struct DocumentCaller<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub Docu
 #[derive(Debug)]
 pub struct ClientAddress(pub String);
 
-impl<Q: DeserializeOwned> FromRequestParts<Arc<Service>> for Caller<Q> {
+impl<Q: DeserializeOwned> FromRequestParts<ApiState> for Caller<Q> {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> HttpResult<Self> {
-        let ClientAddress(from) = ClientAddress::from_request_parts(parts, service).await?;
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
+        let service = state.service();
+        let ClientAddress(from) = ClientAddress::from_request_parts(parts, state).await?;
         let claims = service.auth.authenticate(bearer_token(&parts.headers), from).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<InboundLimiter>>() {
             // Serve the request even if no slot for authenticated connections is available.
@@ -50,12 +56,23 @@ impl<Q: DeserializeOwned> FromRequestParts<Arc<Service>> for Caller<Q> {
     }
 }
 
-impl<Q: DeserializeOwned + Send> FromRequestParts<Arc<Service>> for DocumentCaller<Q> {
+impl<Q: DeserializeOwned + Send> FromRequestParts<ApiState> for DocumentCaller<Q> {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> HttpResult<Self> {
-        let Caller(service, claims, query) = Caller::from_request_parts(parts, service).await?;
-        Ok(DocumentCaller(service, claims, document_id(Path::from_request_parts(parts, &()).await)?, query))
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
+        let Caller(service, claims, query) = Caller::from_request_parts(parts, state).await?;
+        let id = DocumentPath::parse(Path::from_request_parts(parts, &()).await)?;
+        Ok(DocumentCaller(service, claims, id, query))
+    }
+}
+
+impl<Q: DeserializeOwned> FromRequestParts<ApiState> for GlobalAdmin<Q> {
+    type Rejection = HttpError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
+        let Caller(service, claims, query) = Caller::from_request_parts(parts, state).await?;
+        service.auth.require_global_role(&claims, AccessRole::Admin)?;
+        Ok(GlobalAdmin(service, claims, query))
     }
 }
 

@@ -15,9 +15,9 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::Query;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
+use axum::extract::{Query, State};
 use axum::http::HeaderMap;
 use futures_util::stream::SplitSink;
 use futures_util::{SinkExt, StreamExt};
@@ -71,7 +71,7 @@ struct Watcher {
 }
 
 pub(super) async fn upgrade(
-    Extension(replicas): Extension<Arc<Replicas>>,
+    State(replicas): State<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
     query: QueryParams<WatchQuery>,
     headers: HeaderMap,

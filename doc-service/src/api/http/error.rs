@@ -6,11 +6,11 @@ use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
+use shared::error_code::ErrorCode;
 use shared::limits::HTTP_BODY_BYTES_MAX;
 
-use crate::auth::AccessDenied;
-use crate::auth::members::MemberError;
 use crate::replica::calls::Problem;
+use crate::runtime::outbox::CloseReason;
 
 /// Media type of problem details.
 pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
@@ -29,59 +29,54 @@ pub type QueryParams<T> = Result<Query<T>, QueryRejection>;
 pub type JsonBody<T> = Result<Json<T>, JsonRejection>;
 
 impl HttpError {
+    /// Creates an error whose status follows from its code.
+    pub fn new(code: ErrorCode, message: impl ToString) -> HttpError {
+        HttpError(Problem::new(code, message))
+    }
+
     /// 400: the request is invalid.
-    pub fn bad_request(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::BAD_REQUEST, "invalid", words))
+    pub fn bad_request(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::Invalid, message)
     }
 
-    /// 401: the request needs a valid token.
-    pub fn unauthorized(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::UNAUTHORIZED, "no_token", words))
-    }
-
-    /// 403: the caller lacks permission.
-    pub fn forbidden(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::FORBIDDEN, "forbidden", words))
-    }
-
-    /// 409: the request conflicts with the current state of the document or service.
-    pub fn conflict(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::CONFLICT, "conflict", words))
-    }
-
-    /// 426: this endpoint only accepts WebSockets.
-    pub fn upgrade_required(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::UPGRADE_REQUIRED, "upgrade_required", words))
-    }
-
-    /// Returns the reason.
-    pub fn into_message(self) -> String {
-        self.0.message
+    /// 404: the endpoint does not exist. Each kind of missing resource has its own code.
+    pub fn not_found(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::NotFound, message)
     }
 
     /// 405: the endpoint exists, but does not support this method.
-    pub fn method_not_allowed(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method", words))
+    pub fn method_not_allowed(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::MethodNotAllowed, message)
     }
 
     /// 408: the request arrived too slowly, or did not complete in time.
-    pub fn request_timeout(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", words))
+    pub fn request_timeout(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::Timeout, message)
+    }
+
+    /// 409: the request conflicts with the current state, in a way that has no code of its own.
+    pub fn conflict(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::Conflict, message)
     }
 
     /// 413: the body is too large.
-    pub fn too_large(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", words))
+    pub fn too_large(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::TooLarge, message)
     }
 
-    /// 503: the service is temporarily unavailable.
-    pub fn unavailable(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", words))
+    /// 426: this endpoint only accepts WebSockets.
+    pub fn upgrade_required(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::UpgradeRequired, message)
     }
 
-    /// 404: the endpoint or document does not exist.
-    pub fn not_found(words: impl ToString) -> HttpError {
-        HttpError(Problem::new(StatusCode::NOT_FOUND, "not_found", words))
+    /// 503: an internal task has failed.
+    pub fn unavailable(message: impl ToString) -> HttpError {
+        HttpError::new(ErrorCode::Unavailable, message)
+    }
+
+    /// Converts the error to the reason for closing a WebSocket.
+    pub fn into_close_reason(self) -> CloseReason {
+        self.0.into_close_reason()
     }
 }
 
@@ -91,42 +86,19 @@ impl<E: Into<Problem>> From<E> for HttpError {
     }
 }
 
-impl From<MemberError> for HttpError {
-    fn from(error: MemberError) -> HttpError {
-        match error {
-            MemberError::Unknown => HttpError::not_found(error),
-            MemberError::Conflict(_) => HttpError::conflict(error),
-            MemberError::Cluster(error) => error.into(),
-        }
-    }
-}
-
-impl From<AccessDenied> for HttpError {
-    fn from(denied: AccessDenied) -> HttpError {
-        match denied {
-            AccessDenied::Token(_) => HttpError::unauthorized(denied),
-            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
-                HttpError::forbidden(denied)
-            }
-            AccessDenied::RateLimited => {
-                HttpError(Problem::new(StatusCode::TOO_MANY_REQUESTS, "rate_limited", denied))
-            }
-            AccessDenied::Away(error) => error.into(),
-        }
-    }
-}
-
-/// Converts axum's path, query, body and header rejections. Keeps the status, except that 422 becomes 400.
+/// Converts axum's path, query, body and header rejections.
 macro_rules! from_rejection {
     ($($rejection:ty),+) => {
         $(impl From<$rejection> for HttpError {
             fn from(rejection: $rejection) -> HttpError {
-                let status = match rejection.status() {
+                let status = rejection.status();
+                let code = match status {
+                    StatusCode::PAYLOAD_TOO_LARGE => ErrorCode::TooLarge,
+                    StatusCode::UNSUPPORTED_MEDIA_TYPE => ErrorCode::UnsupportedFormat,
                     // The message distinguishes invalid JSON from JSON of the wrong shape.
-                    StatusCode::UNPROCESSABLE_ENTITY => StatusCode::BAD_REQUEST,
-                    status => status,
+                    _ => ErrorCode::Invalid,
                 };
-                HttpError(Problem::new(status, "invalid", rejection_message(status, &rejection.body_text())))
+                HttpError::new(code, rejection_message(status, &rejection.body_text()))
             }
         })+
     };
@@ -151,7 +123,7 @@ from_rejection!(JsonRejection, PathRejection, QueryRejection);
 
 impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
-        let (status, body) = (self.0.status, json!(self.0.details()).to_string());
+        let (status, body) = (self.0.status(), json!(self.0.details()).to_string());
         let mut response = (status, [(CONTENT_TYPE, PROBLEM_TYPE)], body).into_response();
         if status == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));

@@ -9,6 +9,7 @@ use axum::http::request::Parts;
 use serde::Deserialize;
 
 use super::{HttpError, HttpResult};
+use crate::store::paging::PageQuery;
 
 /// Extractor for endpoints without query parameters. Rejects any non-empty query.
 #[derive(Debug, Deserialize)]
@@ -23,9 +24,33 @@ impl<S: Sync> FromRequestParts<S> for EmptyQuery {
     }
 }
 
+/// The query of a list: the page, and the list's own parameters `Q`. Those can only be strings and enums.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Paged<Q = EmptyQuery> {
+    limit: Option<usize>,
+    cursor: Option<String>,
+    #[serde(flatten)]
+    own: Q,
+}
+
+impl<Q> Paged<Q> {
+    /// Returns the page and the other parameters.
+    pub fn split(self) -> (PageQuery, Q) {
+        (PageQuery { limit: self.limit, cursor: self.cursor }, self.own)
+    }
+}
+
+impl Paged {
+    /// Returns the page of a list that has no other parameters.
+    pub fn page(self) -> PageQuery {
+        self.split().0
+    }
+}
+
 /// A boolean query parameter.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
-pub enum Switch {
+pub(crate) enum Switch {
     /// `0` or `false`.
     #[default]
     #[serde(rename = "0", alias = "false")]

@@ -14,6 +14,7 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use rustidocs_runtime::rng;
+use shared::error_code::ErrorCode;
 
 use super::operations::help::substitute_urls;
 use super::{HttpError, HttpResult};
@@ -84,7 +85,7 @@ fn relative_root(path: &str) -> String {
 /// Fails if there is no such file.
 pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> HttpResult {
     let file = files::FILES.iter().find(|file| file.name == name);
-    let file = file.ok_or_else(|| HttpError::not_found("file not found"))?;
+    let file = file.ok_or_else(|| HttpError::new(ErrorCode::NoAsset, "file not found"))?;
     let policy = name.starts_with("mermaid-").then_some([(CONTENT_SECURITY_POLICY, DIAGRAM_POLICY)]);
     Ok((policy, file.respond(&headers)).into_response())
 }
@@ -115,8 +116,9 @@ pub async fn service_worker(headers: HeaderMap) -> HttpResult {
 /// versions.
 fn serve_unversioned(stem: &str, headers: &HeaderMap) -> HttpResult {
     let file = files::FILES.iter().find(|file| file.name.starts_with(stem));
-    let mut answer =
-        file.ok_or_else(|| HttpError::not_found("this build does not include the web app"))?.respond(headers);
+    let mut answer = file
+        .ok_or_else(|| HttpError::new(ErrorCode::NoAsset, "this build does not include the web app"))?
+        .respond(headers);
     answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(answer)
 }

@@ -18,14 +18,13 @@ use serde::Deserialize;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;
 
 use super::caller::{PROTOCOL, bearer_token};
-use super::documents::document_id;
+use super::documents::DocumentPath;
 use super::query::Switch;
 use super::{EmptyQuery, HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::{self, ProtocolExtensions, authorize};
-use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
 
 /// Size of the read buffer, in bytes. Every connection has one, and tungstenite zeroes it before each read.
@@ -59,12 +58,12 @@ pub struct JoinQuery {
 pub async fn upgrade(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    id: PathParam,
+    path: PathParam<DocumentPath>,
     query: QueryParams<JoinQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> HttpResult {
-    let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
+    let asked = DocumentPath::parse(path).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         // For non-WebSocket requests, report an invalid document name first.
         asked?;
@@ -149,7 +148,7 @@ pub async fn fallback(
 }
 
 pub(super) async fn reject_socket(socket: WebSocket, service: &Service, error: HttpError) {
-    socket::reject(socket, service, &CloseReason::BadAddress(error.into_message())).await;
+    socket::reject(socket, service, &error.into_close_reason()).await;
 }
 
 /// Upgrades a request and serves the WebSocket with the given message size limit. The limits for

@@ -11,6 +11,7 @@
 use bytes::Bytes;
 use rustidocs_document::validate;
 use rustidocs_runtime::time::{Duration, Instant};
+use shared::error_code::ErrorCode;
 use shared::limits::{AWARENESS_STATE_BYTES_MAX, PIECE_BYTES};
 use shared::protocol::awareness::{self, AwarenessEntry};
 use shared::protocol::{InvalidMessage, Message, StateVector};
@@ -105,6 +106,7 @@ impl ConnectionState {
             }
             Ok(None) => {}
             Err(Rejection::Message(why)) if !std::mem::replace(&mut self.is_told, true) => {
+                let why = format!("{}: {why}", ErrorCode::Rejected);
                 out(Output::Send(Message::PermissionDenied(&why).encode().into()));
             }
             Err(Rejection::Message(_)) => {}
@@ -228,7 +230,7 @@ enum Rejection {
 
 impl Rejection {
     fn client_error(why: &dyn std::error::Error) -> Rejection {
-        Rejection::Client(CloseReason::Refused(why.to_string()))
+        Rejection::Client(CloseReason::Rejected(why.to_string()))
     }
 }
 
@@ -309,7 +311,7 @@ mod tests {
     fn invalid_message_closes_the_connection_with_a_reason() {
         for bad in [&[][..], &[0, 2], &[0, 2, 5, 1], &[0, 2, 3, 255, 255, 255], &[0, 0, 1, 9]] {
             let outputs = outputs(WRITER, bad);
-            assert!(matches!(outputs[..], [Output::Close(CloseReason::Refused(_))]), "{bad:?}: {outputs:?}");
+            assert!(matches!(outputs[..], [Output::Close(CloseReason::Rejected(_))]), "{bad:?}: {outputs:?}");
         }
     }
 

@@ -41,7 +41,7 @@ impl Redactor {
 
     /// Replaces the updates in these frames with one redacted update. Only call this for a read-only client.
     pub(super) async fn redact(&mut self, frames: &mut VecDeque<OutboxFrame>) -> Result<(), CloseReason> {
-        let unavailable = |error: CatalogError| CloseReason::ClusterAway(error.to_string());
+        let unavailable = |error: CatalogError| CloseReason::Unavailable(error.code(), error.to_string());
         let Some(is_reply) = frames.iter().filter_map(is_sync_reply).max() else { return Ok(()) };
         if self.kind.is_none() {
             self.kind = Some(self.service.options(&self.id).await.map_err(unavailable)?.kind);

@@ -120,7 +120,7 @@ async fn read(
                 Err(error) => viewer.reject(error).await,
             },
             Ok(Message::Binary(_)) => {
-                return Some(CloseReason::Refused(
+                return Some(CloseReason::Rejected(
                     "spreadsheet messages must be sent as JSON in text frames".into(),
                 ));
             }

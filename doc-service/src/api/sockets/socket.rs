@@ -134,12 +134,13 @@ fn record_close(metrics: &Metrics, reason: &CloseReason) {
     match reason {
         CloseReason::TooSlow => _ = metrics.too_slow_total.inc(),
         CloseReason::NotBinary
-        | CloseReason::Refused(_)
-        | CloseReason::BadAddress(_)
+        | CloseReason::Rejected(_)
+        | CloseReason::BadAddress(..)
         | CloseReason::ReadOnly
-        | CloseReason::NoRight(_)
-        | CloseReason::Elsewhere(_)
-        | CloseReason::TooBig(..) => _ = metrics.refused_total.inc(),
+        | CloseReason::Unauthorized(..)
+        | CloseReason::Forbidden(..)
+        | CloseReason::TooBig(..)
+        | CloseReason::DocumentFull(_) => _ = metrics.refused_total.inc(),
         _ => {}
     }
 }
@@ -280,7 +281,7 @@ pub fn read_error_reason(error: axum::Error, bytes_max: usize) -> Option<CloseRe
         Some(tungstenite::Error::Protocol(
             tungstenite::error::ProtocolError::ResetWithoutClosingHandshake,
         )) => None,
-        Some(tungstenite::Error::Protocol(error)) => Some(CloseReason::Refused(error.to_string())),
+        Some(tungstenite::Error::Protocol(error)) => Some(CloseReason::Rejected(error.to_string())),
         _ => None,
     }
 }

@@ -187,7 +187,7 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
         ),
     };
     let to_do = "Run `rustidocs-server backup` every day.";
-    let backup = match report.last_backup.map(|at| now_ms().saturating_sub(at) / DAY_MS) {
+    let backup = match report.last_backup.map(|at| now_ms().saturating_sub(at.as_millis()) / DAY_MS) {
         None => Advice("no backup recorded".into(), to_do),
         Some(0) => Good("the last backup is less than a day old".into()),
         Some(days) if days < BACKUP_DAYS_MAX => {

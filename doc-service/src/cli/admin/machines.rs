@@ -246,7 +246,9 @@ async fn try_forget(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String
     for node in others.iter().filter(|node| node.info.is_some()) {
         for id in ids.iter() {
             match client.query_node(&node.address, &["CLUSTER", "FORGET", id]).await {
-                Err(why) if !why.contains("Unknown node") => return Err(why.into()),
+                Err(why) if !why.reply().is_some_and(|reply| reply.detail().starts_with("Unknown node")) => {
+                    return Err(why.into());
+                }
                 _ => {}
             }
         }

@@ -167,7 +167,11 @@ impl<'n> Plan<'n> {
         for range in self.lost_slots.ranges() {
             let (first, last) = (range.start().to_string(), range.end().to_string());
             match config.query_node(heir, &["CLUSTER", "DELSLOTSRANGE", &first, &last]).await {
-                Err(why) if !why.contains("already unassigned") => return Err(why.into()),
+                Err(why)
+                    if !why.reply().is_some_and(|reply| reply.detail().ends_with("already unassigned")) =>
+                {
+                    return Err(why.into());
+                }
                 _ => config.query_node(heir, &["CLUSTER", "ADDSLOTSRANGE", &first, &last]).await?,
             };
         }

@@ -24,6 +24,7 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustidocs_document::api::Stored;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::now_ms;
@@ -64,6 +65,7 @@ struct Manifest {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct ArchivedDocument {
+    #[serde(serialize_with = "Stored::serialize_stored")]
     meta: Meta,
     links: Vec<ShareLink>,
     /// Archive path of the document state.

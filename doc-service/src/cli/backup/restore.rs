@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::history::schema::VersionReason;
+use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs::{self, File};
@@ -268,7 +268,7 @@ impl Restorer {
             let json = read(zip, name)?;
             Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
-        (marker.version, marker.label) = (Some(VersionReason::Named), Some(self.time.1.clone()));
+        (marker.version, marker.label) = (Some(HistoryReason::Named), Some(self.time.1.clone()));
         versions::create_version(service, id, &marker).await?;
         Ok(is_same)
     }

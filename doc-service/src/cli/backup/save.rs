@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::api::Stored;
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::Command;
@@ -16,6 +17,7 @@ use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::fs::{self, File};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
+use shared::limits::PAGE_ITEMS_MAX;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::slot::Slot;
 use zip::ZipWriter;
@@ -103,7 +105,7 @@ pub(super) async fn save(
     let (mut entries, mut before, all) = (Vec::new(), None, AuditFilter::default());
     while let Some((page, next)) = archive.faults.record(
         "the audit log",
-        audit::search(&service.client, service.history.as_deref(), &all, before).await,
+        audit::search(&service.client, service.history.as_deref(), &all, before, PAGE_ITEMS_MAX).await,
     ) {
         entries.extend(page);
         before = next;
@@ -111,7 +113,7 @@ pub(super) async fn save(
             break;
         }
     }
-    archive.add("audit.json", &serde_json::to_vec_pretty(&entries)?)?;
+    archive.add("audit.json", &serde_json::to_vec_pretty(&entries.to_stored())?)?;
     if let Some(secret) = data.and_then(|data| fs::read(data.join(SECRET_FILE)).ok()) {
         archive.add(SECRET, &secret)?;
     }

@@ -1,10 +1,11 @@
 //! Comment operations on a replica: creating anchors, resolving them, and applying suggestions.
 
-use axum::http::StatusCode;
 use rustidocs_document::TextDocument;
+use rustidocs_editor::address::resolve_embedded;
 use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
 use rustidocs_editor::text::{self, find, rich_view};
 use rustidocs_sheet::{Position, Workbook};
+use shared::error_code::ErrorCode;
 
 use super::{Problem, workbook};
 
@@ -16,7 +17,7 @@ pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAn
         find(locator.text(), words, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
     let [range] = &places[..] else {
         let words = format!("the text was found {} times: use a more specific search", places.len());
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "ambiguous", words).with_pointer("/find"));
+        return Err(Problem::new(ErrorCode::Ambiguous, words).with_pointer("/find"));
     };
     let anchor = locator.anchor(range.clone());
     Ok(CommentAnchor::Text(
@@ -26,7 +27,8 @@ pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAn
 
 /// Creates an anchor for the cell at this address.
 pub(super) fn for_cell(workbook: &Workbook, address: &str) -> Result<CommentAnchor, Problem> {
-    let (sheet, range) = workbook::resolve_range(workbook, address)?;
+    // A comment is on a cell, so a sheet with the same name cannot be meant.
+    let (sheet, range) = resolve_embedded(workbook, address).map_err(workbook::range_error)?;
     let anchor = CellAnchor::new(workbook, sheet, Position { row: range.first_row, col: range.first_col });
     let anchor = anchor.filter(|_| range.cell_count() == 1);
     anchor
@@ -88,7 +90,7 @@ pub(super) fn replace(
     let range = range.ok_or_else(|| {
         let words =
             "the text has changed since this suggestion was made: reject it, or edit the text manually";
-        Problem::new(StatusCode::CONFLICT, "words_changed", words)
+        Problem::new(ErrorCode::SuggestionOutdated, words)
     })?;
     Ok(text::replace(document, view.as_ref(), &[range], &with)?)
 }

@@ -13,6 +13,7 @@ use shared::resp::Value;
 
 use super::Problem;
 use super::call::Body;
+use super::revision::Revision;
 use crate::room::save::changes::{KEPT, SnapshotDiff};
 use crate::store::catalog::MetaLookup;
 
@@ -34,7 +35,12 @@ struct Bases {
 }
 
 /// Returns the text of a revision, if it is still known.
-pub(super) async fn find(client: &Client, id: &DocumentId, revision: u64) -> Result<Option<String>, Problem> {
+pub(super) async fn find(
+    client: &Client,
+    id: &DocumentId,
+    revision: Revision,
+) -> Result<Option<String>, Problem> {
+    let Revision::State(revision) = revision else { return Ok(None) };
     let stored = client.call(Command::new("GET").key(id.last_read_key())).await?;
     task::spawn_blocking(move || Bases::parse(&stored).text_of(revision)).await.map_err(Problem::corrupt)
 }

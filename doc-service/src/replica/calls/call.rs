@@ -2,27 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::rich::{RichTextError, RootChoice};
+use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::Author;
-use rustidocs_editor::CommandRejection;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
+pub use rustidocs_editor::values::Rendering;
 use rustidocs_files::{Format, Losses};
-use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::time::{Duration, now_ms};
-use rustidocs_sheet::{EditError, InputContext, Locale};
-use serde::{Deserialize, Serialize};
+use rustidocs_sheet::{InputContext, Locale};
 use serde_json::Value;
 use sha1::{Digest, Sha1};
 use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
-use utoipa::ToSchema;
 
+use super::Problem;
+use super::revision::Revision;
 use crate::auth::Claims;
-use crate::room::save::three_way::TextConflict;
-use crate::runtime::outbox::CloseReason;
-use crate::store::catalog::CatalogError;
-use crate::store::export::ExportError;
+use crate::store::paging::PageQuery;
 
 /// A request from an API client.
 #[derive(Debug, Clone)]
@@ -45,7 +40,7 @@ pub struct CallOptions {
     /// Locale for parsing and formatting numbers and dates.
     pub locale: Locale,
     /// The call only runs if the document is at one of these revisions. `None` allows any revision.
-    pub if_match: Option<Vec<u64>>,
+    pub if_match: Option<Vec<Revision>>,
     /// Makes a write safe to retry.
     pub idempotency: Option<Idempotency>,
 }
@@ -78,15 +73,15 @@ pub enum ReadOp {
     /// The cells in a range, formatted for embedding as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
     /// The sheets, tables and defined names.
-    Tables,
+    Tables(PageQuery),
     /// A page of the records in this table.
     Records(String, RecordQuery),
     /// The rich text in this root, in the first supported format.
     Root(Vec<Format>, String),
     /// The unresolved conflicts.
-    Conflicts,
+    Conflicts(PageQuery),
     /// The chart list. Chart URLs use this document id.
-    Charts(String),
+    Charts(String, PageQuery),
     /// The chart with this id, as SVG in a JSON string. The flag selects dark mode.
     Chart(String, bool),
     /// The whole document, in the first supported format. A sheet can only be specified for CSV and TSV.
@@ -102,18 +97,18 @@ pub enum ReadOp {
 /// A write operation.
 #[derive(Debug, Clone)]
 pub enum WriteOp {
-    /// Enters values at an address. The JSON has `values`, and optionally `raw`.
+    /// Enters values at an address. The JSON is a [`WriteValuesRequest`](super::schemas::WriteValuesRequest).
     Values(String, Value),
     /// Runs one spreadsheet command.
     Command(Value),
-    /// Runs editor commands: a list, or `{"commands": list}`.
-    Commands(Value),
+    /// Runs editor commands.
+    Commands(Vec<Value>),
     /// Writes the whole text of a text document.
     Text {
         /// The new text.
         text: String,
         /// The revision that the client read. Edits made since then are kept.
-        base: Option<u64>,
+        base: Option<Revision>,
         /// The format of the text. HTML and JSON are always rich text.
         format: Format,
         /// The rich text to replace.
@@ -134,25 +129,10 @@ pub enum WriteOp {
 pub struct RecordQuery {
     /// The accepted value, or a list of them, by column name.
     pub filter: BTreeMap<String, Value>,
-    /// The `next` of the previous page.
-    pub from: Option<String>,
-    /// The page size.
-    pub limit: Option<usize>,
+    /// The page to return.
+    pub page: PageQuery,
     /// How to render the cells.
     pub rendering: Rendering,
-}
-
-/// How cells are rendered in a response.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Rendering {
-    /// JSON values, with formula results. Dates are strings such as `2026-02-14`.
-    #[default]
-    Computed,
-    /// The text as displayed.
-    Shown,
-    /// Formulas and text are returned as they were entered. Other cells return their computed values.
-    Formulas,
 }
 
 /// The response to a call.
@@ -176,42 +156,6 @@ pub enum Body {
     Unrendered(Format, String),
 }
 
-/// The reason why a call failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
-pub struct Problem {
-    /// The HTTP status.
-    pub status: StatusCode,
-    /// A machine-readable error code.
-    pub code: &'static str,
-    /// A human-readable message.
-    pub message: String,
-    /// JSON pointer (RFC 6901) to the invalid part of the request.
-    pub pointer: Option<String>,
-    /// The passages that could not be merged.
-    pub conflicts: Vec<TextConflict>,
-}
-
-/// The reason why a request failed, as problem details (RFC 9457).
-#[serde_with::skip_serializing_none]
-#[derive(Debug, Serialize, ToSchema)]
-pub struct ProblemDetails {
-    /// A machine-readable error code.
-    code: &'static str,
-    /// The passages that could not be merged.
-    conflicts: Option<Vec<TextConflict>>,
-    /// A human-readable message.
-    detail: String,
-    /// Same as `detail`. Used by the desktop and web apps.
-    error: String,
-    /// JSON pointer (RFC 6901) to the invalid part of the request.
-    pointer: Option<String>,
-    /// The HTTP status.
-    status: u16,
-    /// The HTTP reason phrase.
-    title: &'static str,
-}
-
 impl ApiCall {
     /// Creates an unconditional call with these permissions.
     ///
@@ -219,31 +163,14 @@ impl ApiCall {
     ///
     /// Fails if the [locale] is unknown.
     pub fn new(claims: &Claims, locale_name: Option<&str>, task: ApiTask) -> Result<ApiCall, Problem> {
-        let (author, holder, locale) = (claims.author(), claims.user_key(), locale(locale_name)?);
-        let options =
-            CallOptions { author, holder, budget: claims.holder(), locale, ..CallOptions::default() };
+        let options = CallOptions {
+            author: claims.author(),
+            holder: claims.user_key(),
+            budget: claims.holder(),
+            locale: locale(locale_name)?,
+            ..CallOptions::default()
+        };
         Ok(ApiCall { task, options })
-    }
-
-    /// Creates a call for commands received in a message rather than an HTTP request.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the locale is unknown, or the key is invalid.
-    pub fn from_commands(
-        claims: &Claims,
-        commands: Value,
-        locale_name: Option<&str>,
-        if_match: Option<&str>,
-        idempotency_key: Option<&str>,
-    ) -> Result<ApiCall, Problem> {
-        let request = serde_json::json!({ "commands": commands });
-        let idempotency = idempotency_key.map(|key| Idempotency::new(key, &[request.to_string().as_bytes()]));
-        let mut call = ApiCall::new(claims, locale_name, ApiTask::Write(WriteOp::Commands(request)))?;
-        call.options.if_match =
-            if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect());
-        call.options.idempotency = idempotency.transpose()?;
-        Ok(call)
     }
 }
 
@@ -271,9 +198,7 @@ impl WriteOp {
     fn has_command(&self, is_wanted: fn(&str) -> bool) -> bool {
         let commands = match self {
             WriteOp::Command(command) => std::slice::from_ref(command),
-            WriteOp::Commands(list) => {
-                list.get("commands").unwrap_or(list).as_array().map_or(&[][..], Vec::as_slice)
-            }
+            WriteOp::Commands(commands) => commands.as_slice(),
             _ => &[],
         };
         commands.iter().filter_map(|command| command["do"].as_str()).any(is_wanted)
@@ -291,9 +216,9 @@ impl CallOptions {
 }
 
 /// Returns `revision` if it satisfies [`CallOptions::if_match`].
-pub(super) fn check_revision(revision: u64, if_match: Option<&[u64]>) -> Result<u64, Problem> {
+pub(super) fn check_revision(revision: u64, if_match: Option<&[Revision]>) -> Result<u64, Problem> {
     if_match
-        .is_none_or(|wanted| wanted.contains(&revision))
+        .is_none_or(|wanted| wanted.contains(&Revision::State(revision)))
         .then_some(revision)
         .ok_or_else(Problem::precondition_failed)
 }
@@ -318,7 +243,7 @@ impl Idempotency {
 impl CallResponse {
     /// Converts the response to a message, with a `revision` field in place of the `ETag`.
     pub fn into_message(self) -> Value {
-        let revision = format!("{:016x}", self.revision);
+        let revision = Revision::State(self.revision).to_string();
         let mut answer = self.into_json();
         answer["revision"] = revision.into();
         answer
@@ -339,157 +264,4 @@ impl CallResponse {
 pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
     let unknown = || Problem::invalid("unknown locale: specify a language and country, such as de_DE");
     name.map_or(Some(Locale::default()), Locale::try_from_name).ok_or_else(unknown)
-}
-
-impl Problem {
-    /// Creates an error that applies to the whole request.
-    pub fn new(status: StatusCode, code: &'static str, message: impl ToString) -> Problem {
-        Problem { status, code, message: message.to_string(), pointer: None, conflicts: Vec::new() }
-    }
-
-    /// 400: the request is invalid.
-    pub fn invalid(message: impl ToString) -> Problem {
-        Problem::new(StatusCode::BAD_REQUEST, "invalid", message)
-    }
-
-    /// 413: the request is too large.
-    pub fn too_large(message: impl ToString) -> Problem {
-        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", message)
-    }
-
-    /// 503: the request had no effect and may succeed if retried later.
-    pub fn busy(message: impl ToString) -> Problem {
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", message)
-    }
-
-    /// 503: the write may or may not have been applied.
-    pub fn unconfirmed(why: impl std::fmt::Display) -> Problem {
-        let message = format!("{why}; the write may have been applied: retry with the same Idempotency-Key");
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unconfirmed", message)
-    }
-
-    /// 412: the document's revision does not match the request's precondition.
-    pub fn precondition_failed() -> Problem {
-        Problem::new(StatusCode::PRECONDITION_FAILED, "changed", "the document has changed since it was read")
-    }
-
-    /// 500: the replica is no longer usable.
-    pub fn corrupt(why: impl ToString) -> Problem {
-        CatalogError::Damaged(why.to_string()).into()
-    }
-
-    /// Converts a failure to open a document into the reason for closing a WebSocket.
-    pub fn into_close_reason(self) -> CloseReason {
-        if self.status.is_client_error() {
-            CloseReason::BadAddress(self.message)
-        } else {
-            CloseReason::ClusterAway(self.message)
-        }
-    }
-
-    /// Converts the error to its wire format.
-    pub fn details(self) -> ProblemDetails {
-        let Problem { status, code, message, pointer, conflicts } = self;
-        let conflicts = (!conflicts.is_empty()).then_some(conflicts);
-        let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
-        ProblemDetails { code, conflicts, detail: message.clone(), error: message, pointer, status, title }
-    }
-
-    /// Sets the JSON pointer to the invalid part of the request, such as `/values`, or `/3` for a list entry.
-    pub fn with_pointer(self, part: &str) -> Problem {
-        Problem { pointer: Some(format!("{part}{}", self.pointer.as_deref().unwrap_or_default())), ..self }
-    }
-}
-
-impl From<CommandRejection> for Problem {
-    fn from(refusal: CommandRejection) -> Problem {
-        let status = match &refusal {
-            CommandRejection::Edit(EditError::Broken(_))
-            | CommandRejection::Rich(RichTextError::Broken(_)) => {
-                return Problem::corrupt(refusal);
-            }
-            CommandRejection::Rich(error) if !error.pointer().is_empty() => {
-                let problem = Problem::new(StatusCode::UNPROCESSABLE_ENTITY, refusal.code(), error);
-                return problem.with_pointer(&error.pointer()).with_pointer("/content");
-            }
-            CommandRejection::Record { code: "no_table", .. } => StatusCode::NOT_FOUND,
-            CommandRejection::Record { code, pointer, .. } if !pointer.is_empty() => {
-                return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code, &refusal).with_pointer(pointer);
-            }
-            CommandRejection::Edit(EditError::NoSheet) => {
-                return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal)
-                    .with_pointer("/sheet");
-            }
-            CommandRejection::Value { at, reason } => {
-                return Problem::from(*reason.clone())
-                    .with_pointer(&format!("/values/{}/{}", at.row, at.col));
-            }
-            CommandRejection::Edit(EditError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
-            _ => StatusCode::UNPROCESSABLE_ENTITY,
-        };
-        let problem = Problem::new(status, refusal.code(), &refusal);
-        if refusal == CommandRejection::Overflow { problem.with_pointer("/values") } else { problem }
-    }
-}
-
-impl From<RichTextError> for Problem {
-    fn from(error: RichTextError) -> Problem {
-        CommandRejection::from(error).into()
-    }
-}
-
-impl From<CatalogError> for Problem {
-    fn from(error: CatalogError) -> Problem {
-        let (status, code) = match error {
-            CatalogError::Unknown(_) => (StatusCode::NOT_FOUND, "no_document"),
-            CatalogError::Exists(_) => (StatusCode::CONFLICT, "exists"),
-            CatalogError::Refused(_) => (StatusCode::BAD_REQUEST, "invalid"),
-            CatalogError::Forbidden(_) => (StatusCode::FORBIDDEN, "folder_access"),
-            CatalogError::Conflict(_) => (StatusCode::CONFLICT, "conflict"),
-            CatalogError::OverBudget(..) => (StatusCode::PAYLOAD_TOO_LARGE, "over_budget"),
-            CatalogError::Damaged(_) => (StatusCode::INTERNAL_SERVER_ERROR, "damaged"),
-            CatalogError::Cluster(ref error) if error.is_corruption() => {
-                (StatusCode::INTERNAL_SERVER_ERROR, "damaged")
-            }
-            CatalogError::Busy
-            | CatalogError::StoreAway
-            | CatalogError::Search(_)
-            | CatalogError::TooBig(_)
-            | CatalogError::Cluster(_) => {
-                return Problem::busy(error);
-            }
-        };
-        Problem::new(status, code, error)
-    }
-}
-
-impl From<ExportError> for Problem {
-    fn from(error: ExportError) -> Problem {
-        match error {
-            ExportError::Damaged => Problem::corrupt(error),
-            ExportError::NotComputed => Problem::busy(error),
-        }
-    }
-}
-
-impl From<ClientError> for Problem {
-    fn from(error: ClientError) -> Problem {
-        CatalogError::from(error).into()
-    }
-}
-
-impl From<CloseReason> for Problem {
-    fn from(reason: CloseReason) -> Problem {
-        match reason {
-            CloseReason::Deleted => Problem::new(StatusCode::NOT_FOUND, "no_document", reason),
-            CloseReason::NoRight(_) => Problem::new(StatusCode::UNAUTHORIZED, "no_token", reason),
-            CloseReason::ReadOnly | CloseReason::Elsewhere(_) => {
-                Problem::new(StatusCode::FORBIDDEN, "forbidden", reason)
-            }
-            CloseReason::TooBig(..) | CloseReason::OverBudget(_) => Problem::too_large(reason),
-            CloseReason::Refused(_) => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "refused", reason),
-            CloseReason::Damaged(_) => Problem::corrupt(reason),
-            _ => Problem::busy(reason),
-        }
-    }
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::history::revert::revert_update;
 use rustidocs_document::history::schema::{Changes, Contributor, DiffKind};
@@ -16,6 +15,7 @@ use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::document::{CatchUp, LogId};
 use rustidocs_runtime::{rng, task};
 use rustidocs_sheet::{EditError, SheetDocument};
+use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
@@ -38,18 +38,18 @@ pub async fn diff_versions(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    version: &str,
-    since: Option<&str>,
+    revision: &str,
+    base: Option<&str>,
 ) -> Result<Changes, Problem> {
     let (meta, turn) = (service.info(id).await?, service.acquire_work_permit(claims).await?);
     let (timeline, options) = (history(service)?.timeline(&meta).await?, meta.options());
-    let later = content(&timeline, version).await?;
+    let later = content(service, &timeline, options, revision).await?;
     let (until, after) = (later.position, load::encode(&service.memory, options, later).await?);
     let (mut from, mut before) = (LogId::START, None);
-    if let Some(since) = since {
-        let earlier = content(&timeline, since).await?;
+    if let Some(base) = base {
+        let earlier = content(service, &timeline, options, base).await?;
         if earlier.position > until {
-            return Err(Problem::invalid("`since` must refer to an earlier version"));
+            return Err(Problem::invalid("`base` must be an earlier revision"));
         }
         (from, before) =
             (earlier.position, Some(load::encode(&service.memory, options, earlier).await?.update));
@@ -99,7 +99,8 @@ pub async fn revert(
     const THEM: usize = 1;
     let (meta, turn) = (service.info(id).await?, service.acquire_work_permit(claims).await?);
     let timeline = history(service)?.timeline(&meta).await?;
-    let current = load::encode(&service.memory, meta.options(), content(&timeline, "current").await?).await?;
+    let current = content(service, &timeline, meta.options(), "current").await?;
+    let current = load::encode(&service.memory, meta.options(), current).await?;
     let stretch = timeline.read_range(after, timeline.end).await?;
     let traced = load_with_deleted_content(service, &timeline, stretch.clone(), current.clone()).await?;
     let held = (turn, service.memory.reserve_copy(2 * current.weight).await?);
@@ -121,7 +122,7 @@ pub async fn revert(
                 Err(EditError::Moved) => {
                     let words = "later edits depend on cells that this author sorted or moved: restore a \
                                  version instead";
-                    Err(Problem::new(StatusCode::CONFLICT, "sorted", words))
+                    Err(Problem::new(ErrorCode::Sorted, words))
                 }
                 edit => {
                     yrs::merge_updates_v1(&edit.map_err(Problem::corrupt)?.updates).map_err(Problem::corrupt)

@@ -7,41 +7,29 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde::de::value::MapDeserializer;
 use serde_json::{Map, Value, json};
-use shared::limits::PROGRAM_COMMANDS_MAX;
 
 use super::Problem;
-use super::schemas::{CommandResult, CommandResults};
+use super::schemas::CommandResult;
 use super::scratch::PendingEdit;
 
-/// Fields that select the operation. Removing them always changes the error, so they are tried last.
-const TAGS: [&str; 2] = ["what", "do"];
+/// The field that selects the operation. Removing it always changes the error, so it is tried last.
+const TAG: &str = "do";
 
 /// Maximum number of fields to check when locating an error. Every valid command has fewer fields than this.
 const FIELDS_MAX: usize = 16;
 
 /// Runs a list of commands in order and returns their results. Errors point to the command that failed.
 pub(super) fn run_all<C: Serialize + DeserializeOwned>(
-    request: Value,
+    commands: &[Value],
     pending: &mut PendingEdit,
     mut run: impl FnMut(C, &mut PendingEdit) -> Result<CommandResult, Problem>,
 ) -> Result<Value, Problem> {
-    let (prefix, list) = match request {
-        Value::Object(mut fields) if fields.len() == 1 => ("/commands", fields.remove("commands")),
-        other => ("", Some(other)),
-    };
-    let Some(Value::Array(list)) = list else {
-        return Err(Problem::invalid(r#"the body must be a list of commands, or {"commands": list}"#));
-    };
-    if list.len() > PROGRAM_COMMANDS_MAX {
-        return Err(Problem::too_large(format!(
-            "a request can contain at most {PROGRAM_COMMANDS_MAX} commands"
-        )));
+    let mut results = Vec::new();
+    for (index, command) in commands.iter().enumerate() {
+        let result = pending.check_deadline().and_then(|()| run(read(command)?, pending));
+        results.push(result.map_err(|problem| problem.with_pointer(&format!("/commands/{index}")))?);
     }
-    let results = list.into_iter().enumerate().map(|(at, command)| {
-        let result = pending.check_deadline().and_then(|()| run(read(&command)?, pending));
-        result.map_err(|problem| problem.with_pointer(&format!("{prefix}/{at}")))
-    });
-    Ok(json!(CommandResults { results: results.collect::<Result<_, _>>()? }))
+    Ok(json!({ "results": results }))
 }
 
 /// Adds the fields of a request body to the part of a command that its URL determines.
@@ -71,8 +59,8 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
         }
     })?;
     let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
-    // Fields omitted on serialization: the old name of `range`, and defaults.
-    let is_known = |name: &str| known.get(name).is_some() || ["sheet", "back"].contains(&name);
+    // Serialization omits these fields if they are empty.
+    let is_known = |name: &str| known.get(name).is_some() || ["sheet", "more"].contains(&name);
     if let Some(name) = fields.keys().find(|name| !is_known(name)) {
         return Err(unknown_field(name));
     }
@@ -114,8 +102,8 @@ fn unknown_field(name: &str) -> Problem {
 
 /// Finds the field whose removal changes the error.
 fn find_invalid_field<T: DeserializeOwned>(fields: &Map<String, Value>, error: &str) -> Option<String> {
-    let others = fields.keys().map(String::as_str).filter(|name| !TAGS.contains(name));
-    let name = others.take(FIELDS_MAX).chain(TAGS).find(|name| {
+    let others = fields.keys().map(String::as_str).filter(|name| *name != TAG);
+    let name = others.take(FIELDS_MAX).chain([TAG]).find(|name| {
         let rest =
             fields.iter().filter(|(other, _)| other != name).map(|(name, value)| (name.as_str(), value));
         let without = T::deserialize(MapDeserializer::<_, serde_json::Error>::new(rest));
@@ -146,27 +134,26 @@ mod tests {
     #[test]
     fn error_points_to_invalid_field() {
         let rule =
-            |style| json!({"do": "add_rule", "range": "A1", "test": "empty", "values": [], "style": style});
+            |style| json!({"do": "add_rule", "range": "A1", "test": "empty", "operands": [], "style": style});
         for (command, field) in [
-            (rule(json!({"b": true, "fill": "#ff0000"})), "/style/fill"),
-            (rule(json!({"l": {"t": {"color": "#ff0000"}}})), "/style/l/t/color"),
-            (
-                json!({"do": "table", "what": "sort", "range": "A1", "by": [{"col": 0, "desc": true}]}),
-                "/by/0/desc",
-            ),
-            (json!({"do": "type", "at": "A1"}), "/text"),
-            (json!({"do": "type", "at": 7, "text": "x"}), "/at"),
-            (json!({"do": "type", "at": "A1", "text": 7}), "/text"),
-            (json!({"do": "type", "at": "A1", "text": "x", "shet": "Prices"}), "/shet"),
-            (json!({"do": "typ", "at": "A1", "text": "x"}), "/do"),
-            (json!({"do": "table", "what": "shuffle", "range": "A1"}), "/what"),
-            (json!({"do": "replace", "text": "a", "with": "b", "match_case": "yes"}), "/match_case"),
+            (rule(json!({"bold": true, "g": "#ff0000"})), "/style/g"),
+            (rule(json!({"borders": {"sides": "top", "line": "thin", "c": "#ff0000"}})), "/style/borders/c"),
+            (json!({"do": "sort", "range": "A1", "by": [{"column": "A", "desc": true}]}), "/by/0/desc"),
+            (json!({"do": "type", "cell": "A1"}), "/text"),
+            (json!({"do": "type", "cell": 7, "text": "x"}), "/cell"),
+            (json!({"do": "type", "cell": "A1", "text": 7}), "/text"),
+            (json!({"do": "type", "cell": "A1", "text": "x", "shet": "Prices"}), "/shet"),
+            (json!({"do": "typ", "cell": "A1", "text": "x"}), "/do"),
+            (json!({"do": "replace", "find": "a", "with": "b", "match_case": "yes"}), "/match_case"),
             (json!({"do": "append_rows", "values": [[1], [2, {}]]}), "/values/1/1"),
             (json!({"do": "append_rows", "values": ["tea", 3]}), "/values/0"),
+            // Only the apps can send gestures, or the old name of a field.
+            (json!({"do": "bold", "range": "A1"}), "/do"),
+            (json!({"do": "type", "at": "A1", "text": "x"}), "/at"),
         ] {
             assert_eq!(read::<Command>(&command).unwrap_err().pointer.as_deref(), Some(field), "{command}");
         }
-        assert!(read::<Command>(&rule(json!({"b": false, "g": null, "l": {}, "i": true}))).is_ok());
+        assert!(read::<Command>(&rule(json!({"bold": false, "fill": null, "italic": true}))).is_ok());
         assert!(read::<Command>(&json!({"do": "paste", "range": "A1", "text": "x", "html": null})).is_ok());
     }
 }

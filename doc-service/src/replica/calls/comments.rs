@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::api::Page;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::users::member::{InboxKind, MemberState};
@@ -27,6 +27,7 @@ use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, space_used_by};
+use crate::store::paging::PageQuery;
 use crate::store::webhooks::{EventType, Subject};
 
 /// A document's comments, accessed by a user whose role has been checked.
@@ -42,9 +43,14 @@ pub struct CommentContext<'a> {
     pub role: AccessRole,
 }
 
+/// Orders threads from oldest to newest.
+fn sort_key(thread: &Thread) -> (Option<u64>, String) {
+    (thread.comments.first().map(|first| first.time), thread.id.clone())
+}
+
 impl CommentContext<'_> {
-    /// Lists the threads, unless they are unchanged since the `known` revision. `name` and `key` are those of
-    /// a guest. For an editor, the document is only loaded if `with_places` is set.
+    /// Lists the threads, unless they are unchanged since the `known` change token. `name` and `key` are
+    /// those of a guest. For an editor, the document is only loaded if `with_places` is set.
     ///
     /// # Errors
     ///
@@ -55,20 +61,45 @@ impl CommentContext<'_> {
         known: Option<&str>,
         (name, key): (Option<&str>, Option<&str>),
         with_places: bool,
+        page: &PageQuery,
     ) -> Result<ThreadList, Problem> {
         let (service, user) = (self.replicas.service(), self.commenter(name, key));
         let comments = Comments::for_document(&service.client, self.id);
         // The role determines what a user can delete.
-        let revision = format!("{}-{}", comments.revision().await?, self.role);
-        if known == Some(&revision) {
-            return Ok(ThreadList { revision, threads: None });
+        let change_token = format!("{}-{}", comments.change_token().await?, self.role);
+        if known == Some(&change_token) {
+            return Ok(ThreadList { page: Page::default(), change_token, unchanged: true });
         }
+        let threads = comments.threads().await?.into_values().collect();
+        let mut page = page.select_by_key("comments", threads, sort_key)?;
+        page.data = self.prepare_for(&user, page.data, with_places).await?;
+        Ok(ThreadList { page, change_token, unchanged: false })
+    }
+
+    /// Returns all threads with their positions, oldest first.
+    ///
+    /// # Errors
+    ///
+    /// See [`CommentContext::list`].
+    pub async fn all_threads(self) -> Result<Vec<Thread>, Problem> {
+        let comments = Comments::for_document(&self.replicas.service().client, self.id);
         let mut threads: Vec<Thread> = comments.threads().await?.into_values().collect();
+        threads.sort_by_cached_key(sort_key);
+        self.prepare_for(&self.commenter(None, None), threads, true).await
+    }
+
+    /// Fills in what depends on the user and on the document's current content.
+    async fn prepare_for(
+        self,
+        user: &Commenter,
+        mut threads: Vec<Thread>,
+        with_places: bool,
+    ) -> Result<Vec<Thread>, Problem> {
+        let service = self.replicas.service();
         if threads.is_empty() {
             service.options(self.id).await?;
-            return Ok(ThreadList { revision, threads: Some(threads) });
+            return Ok(threads);
         }
-        threads.sort_by_key(|thread| thread.comments.first().map(|first| first.time));
         if with_places {
             let anchors = threads.iter().map(|thread| thread.anchor.clone()).collect();
             let places: Vec<Option<CommentLocation>> = self.read(ReadOp::Places(anchors)).await?;
@@ -76,8 +107,7 @@ impl CommentContext<'_> {
         }
         self.withhold_deleted_quotes(&mut threads).await?;
         let meta = service.info(self.id).await?;
-        let seen = threads.into_iter().map(|thread| thread.for_viewer(&user, meta.sharing.owner()));
-        Ok(ThreadList { revision, threads: Some(seen.collect()) })
+        Ok(threads.into_iter().map(|thread| thread.for_viewer(user, meta.sharing.owner())).collect())
     }
 
     /// Executes a command and waits until it is saved.
@@ -210,7 +240,11 @@ impl CommentContext<'_> {
         match state {
             ThreadState::Accepted => return Ok(()),
             ThreadState::Open => {}
-            _ => return Err(CommentError::Conflict("this suggestion was rejected: reopen it first").into()),
+            _ => {
+                return Err(
+                    CommentError::SuggestionChanged("this suggestion was rejected: reopen it first").into()
+                );
+            }
         }
         let key = format!("{id} {}", comments.first().map_or(0, |first| first.time));
         let task = ApiTask::Write(WriteOp::Suggestion(anchor, suggestion.unwrap_or_default()));
@@ -255,19 +289,6 @@ impl CommentContext<'_> {
         match self.replicas.call(self.id, ApiCall::new(self.claims, None, ApiTask::Read(read))?).await?.body {
             Body::Json(json) => serde_json::from_value(json).map_err(Problem::corrupt),
             _ => Err(Problem::corrupt("the response is not valid JSON")),
-        }
-    }
-}
-
-impl From<CommentError> for Problem {
-    fn from(error: CommentError) -> Problem {
-        match error {
-            CommentError::Role(_) | CommentError::NotAuthor => {
-                Problem::new(StatusCode::FORBIDDEN, "forbidden", error)
-            }
-            CommentError::Invalid(_) => Problem::invalid(error),
-            CommentError::TooLong => Problem::too_large(error),
-            CommentError::Conflict(_) => Problem::new(StatusCode::CONFLICT, "conflict", error),
         }
     }
 }

@@ -1,25 +1,28 @@
 //! Reads and exports. Every route uses the same code, whether the document comes from a replica, from the
 //! cluster or from the history.
 
-use axum::http::StatusCode;
 use rustidocs_calc::Values;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
-use rustidocs_editor::text::check_plain_text;
+use rustidocs_editor::address::{qualified, resolve_embedded};
+use rustidocs_editor::reference::SheetScope;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
 use rustidocs_sheet::conflict::Conflicts;
-use rustidocs_sheet::{Cell, InputContext, Sheet, Workbook};
+use rustidocs_sheet::{InputContext, Sheet, Workbook};
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
 use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
+use super::conflicts::ConflictList;
+use super::revision::Revision;
 use super::schemas::RangeValues;
 use super::scratch::no_cells_error;
-use super::workbook::{name, resolve_range};
+use super::workbook::{range_error, resolve_range};
 use super::{CallResponse, Problem, anchors, bases, excerpts, records};
 use crate::auth::Claims;
 use crate::replica::content::ReplicaContent;
@@ -51,12 +54,11 @@ pub fn choose_format(
             Format::ALL.into_iter().filter(|it| it.supports(kind)).map(Format::name).collect();
         let hint = if sheet.is_some() { "; a sheet name can only be specified for csv and tsv" } else { "" };
         let message = format!("this document can only be exported as {}{hint}", names.join(", "));
-        Problem::new(StatusCode::NOT_ACCEPTABLE, "format", message)
+        Problem::new(ErrorCode::NotAcceptable, message)
     })
 }
 
-/// Exports the current document for a one-off download, without keeping it in memory. For plain text
-/// as text or Markdown, also returns the revision.
+/// Exports the current document. Never opens a replica, so that bulk downloads do not exhaust memory.
 ///
 /// # Errors
 ///
@@ -67,41 +69,62 @@ pub async fn download(
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
-) -> Result<(Body, Option<u64>), Problem> {
+) -> Result<CallResponse, Problem> {
+    let response = export_current(registry, claims, id, format, sheet).await?;
+    bases::record_read(&registry.service.client, id, response.revision, &response.body).await;
+    Ok(response)
+}
+
+async fn export_current(
+    registry: &Registry,
+    claims: &Claims,
+    id: &DocumentId,
+    format: Format,
+    sheet: Option<String>,
+) -> Result<CallResponse, Problem> {
     let service = &registry.service;
     // An open replica has the values that users see, including those of RAND(). But it can lag behind the
     // room.
-    if format.supports(DocumentKind::Sheet)
-        && let Some(replica) = registry.get(id)
+    if let Some(replica) = registry.get(id)
         && let Some(revision) = service.directory.revision(id).await
     {
-        let options =
-            CallOptions { budget: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
+        let options = CallOptions {
+            budget: claims.holder(),
+            if_match: Some(vec![Revision::State(revision)]),
+            ..CallOptions::default()
+        };
         match from_replica(service, &replica, &options, ReadOp::Content(vec![format], sheet.clone())).await {
-            Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
-            result => return Ok((result?.body, None)),
+            Err(problem) if problem.code == ErrorCode::Changed => {}
+            result => return result,
         }
     }
-    let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
-        .acquire(claims.holder())
-        .await?;
+
+    let is_quick = matches!(format, Format::Text | Format::Markdown);
+    let permits = if is_quick { &service.text_exports } else { &service.exports };
+    let permit = permits.acquire(claims.holder()).await?;
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
         let _permit = permit;
-        if document.kind == DocumentKind::Text && matches!(format, Format::Text | Format::Markdown) {
-            let text = TextDocument::load(READ_ONLY_CLIENT, &document.update).map_err(Problem::corrupt);
-            return Ok(text.and_then(|text| {
-                let revision = text.document().revision().ok().filter(|_| check_plain_text(&text).is_ok());
-                Ok((export_text(text.document(), format)?, revision))
-            }));
-        }
-        Ok(export_encoded(&document, &[format], sheet.as_deref()).map(|body| (body, None)))
+        Ok(export_with_revision(&document, format, sheet.as_deref()))
     });
-    let (body, revision) = exported.await??;
-    if let Some(revision) = revision {
-        bases::record_read(&service.client, id, revision, &body).await;
+    exported.await?
+}
+
+fn export_with_revision(
+    encoded: &EncodedDocument,
+    format: Format,
+    sheet: Option<&str>,
+) -> Result<CallResponse, Problem> {
+    let document =
+        Document::load(encoded.kind, READ_ONLY_CLIENT, &encoded.update).map_err(Problem::corrupt)?;
+    let revision = document.revision().map_err(Problem::corrupt)?;
+    if encoded.kind == DocumentKind::Text && format != Format::Yjs {
+        return Ok(CallResponse { revision, body: export_text(&document, format)? });
     }
-    Ok((body, revision))
+
+    // Memory is only reserved for one copy.
+    drop(document);
+    Ok(CallResponse { revision, body: export_encoded(encoded, &[format], sheet)? })
 }
 
 /// Exports an encoded document, such as an earlier version, in the first acceptable format.
@@ -134,7 +157,8 @@ pub(super) async fn from_replica(
 ) -> Result<CallResponse, Problem> {
     let is_slow = matches!(&read, ReadOp::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
     let permit = if is_slow { Some(service.exports.acquire(options.budget.clone()).await?) } else { None };
-    let (context, if_match) = (options.input_context(), options.if_match.clone());
+    let context = options.input_context();
+    let if_match = options.if_match.clone();
     let captured = replica.inspect(move |content| {
         let revision = content.document().revision().map_err(Problem::corrupt)?;
         Ok::<_, Problem>((check_revision(revision, if_match.as_deref())?, capture(content, context, read)?))
@@ -164,13 +188,18 @@ fn capture(
     }
     let state = match (content, &read) {
         (ReplicaContent::Text(text), _) => return read_text(text, read),
-        (ReplicaContent::Sheet(session), ReadOp::Conflicts) => {
-            return Ok(CapturedRead::Done(Body::Json(json!(session.document().conflicts(&context.locale)))));
+        (ReplicaContent::Sheet(session), ReadOp::Conflicts(page)) => {
+            let all = session.document().conflicts_up_to(usize::MAX, &context.locale);
+            return Ok(CapturedRead::Done(Body::Json(json!(ConflictList::select(all, page)?))));
         }
         // These operations do not need formula values, so they do not start the evaluator.
         (
             ReplicaContent::Sheet(session),
-            ReadOp::Tables | ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_) | ReadOp::Quotes(_),
+            ReadOp::Tables(_)
+            | ReadOp::Charts(..)
+            | ReadOp::Anchor(_)
+            | ReadOp::Places(_)
+            | ReadOp::Quotes(_),
         ) => session.document().workbook().for_reader(context).into(),
         (ReplicaContent::Sheet(session), ReadOp::Content(..)) => session.state(InputContext::default()),
         (ReplicaContent::Sheet(session), _) => session.state(context),
@@ -199,7 +228,7 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
     let json = match read {
         ReadOp::Anchor(quote) => json!(anchors::for_text(text, &quote)?),
         // Concurrent text edits never overwrite each other.
-        ReadOp::Conflicts => json!(Conflicts::default()),
+        ReadOp::Conflicts(page) => json!(ConflictList::select(Conflicts::default(), &page)?),
         ReadOp::Places(all) => json!(anchors::resolve_in_text(text, &all)),
         ReadOp::Quotes(all) => json!(anchors::redact_in_text(text, &all)),
         ReadOp::Content(formats, _) => {
@@ -207,7 +236,7 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
             return Ok(CapturedRead::Done(body));
         }
         ReadOp::Root(formats, root) => {
-            let missing = || Problem::new(StatusCode::NOT_FOUND, "no_root", "this root has no rich text");
+            let missing = || Problem::new(ErrorCode::NoRoot, "this root has no rich text");
             let rich = rich::read(text.document(), Some(&root))?.ok_or_else(missing)?;
             let format =
                 formats.into_iter().find(|it| matches!(it, Format::Json | Format::Markdown | Format::Html));
@@ -215,11 +244,11 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
                 format.ok_or_else(|| Problem::invalid("a root can be read as json, markdown or html"))?;
             return render_text(text.document(), format, Some(rich)).map(CapturedRead::Done);
         }
-        ReadOp::Tables
+        ReadOp::Tables(_)
         | ReadOp::Records(..)
         | ReadOp::Values(..)
         | ReadOp::Excerpt(_)
-        | ReadOp::Charts(_)
+        | ReadOp::Charts(..)
         | ReadOp::Chart(..) => {
             return Err(no_cells_error());
         }
@@ -271,18 +300,19 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
     Ok(Body::Json(match read {
         ReadOp::Values(address, rendering) => range_values(state, &address, rendering)?,
         ReadOp::Excerpt(address) => {
-            let ((sheet, range), values) = (resolve_range(workbook, &address)?, state.values()?);
+            let (sheet, range) = resolve_embedded(workbook, &address).map_err(range_error)?;
+            let values = state.values()?;
             let range = range.trimmed_to(values.used_extent(sheet));
             let (rows, is_cut) = excerpts::rows(workbook, sheet, &values, range)?;
-            json!(Excerpt { range: name(sheet, range), rows, is_cut })
+            json!(Excerpt { range: qualified(sheet, range), rows, is_cut })
         }
-        ReadOp::Conflicts => {
+        ReadOp::Conflicts(_) => {
             return Err(Problem::corrupt("conflicts are not available for a workbook snapshot"));
         }
-        ReadOp::Tables => json!(records::outline(workbook)),
+        ReadOp::Tables(page) => json!(records::outline(workbook, &page)?),
         ReadOp::Records(table, query) => json!(records::list(state, &table, query)?),
         ReadOp::Root(..) => return Err(Problem::invalid("spreadsheets have no rich text")),
-        ReadOp::Charts(id) => json!(excerpts::charts(workbook, &id)),
+        ReadOp::Charts(id, page) => json!(excerpts::charts(workbook, &id, &page)?),
         ReadOp::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
         ReadOp::Anchor(address) => json!(anchors::for_cell(workbook, &address)?),
         ReadOp::Places(all) => json!(anchors::resolve_in_workbook(workbook, &all)),
@@ -301,7 +331,8 @@ fn export_workbook(state: &WorkbookState, format: Format, sheet: Option<&str>) -
 }
 
 fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> Result<Value, Problem> {
-    let (workbook, values) = (&state.workbook, state.values()?);
+    let workbook = &state.workbook;
+    let values = state.values()?;
     let (sheet, range) = resolve_range(workbook, address)?;
     let range = range.trimmed_to(values.used_extent(sheet));
     if range.cell_count() > SHEET_CELLS_MAX {
@@ -310,7 +341,7 @@ fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> R
     let mut cells = CellReader::new(workbook, &values, rendering);
     let row = |row| (range.first_col..=range.last_col).map(|col| cells.read(sheet, row, col)).collect();
     let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
-    Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
+    Ok(json!(RangeValues { range: qualified(sheet, range), rendering, values: rows }))
 }
 
 /// Renders cells as JSON, up to a total size.
@@ -328,16 +359,11 @@ impl<'a> CellReader<'a> {
 
     pub(super) fn read(&mut self, sheet: &Sheet, row: usize, col: usize) -> Result<Value, Problem> {
         let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
-        let value = match (self.rendering, sheet.cell(key)) {
-            (Rendering::Shown, _) => self.values.display_text(sheet, key).into(),
-            (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
-                self.workbook.input_text(sheet, key).into()
-            }
-            (Rendering::Formulas, None) => Value::Null,
-            _ => self.values.json(sheet, key),
-        };
+        let value = self.rendering.read(&SheetScope { workbook: self.workbook, sheet }, self.values, key);
         self.bytes += value.as_str().map_or(0, str::len);
-        let too_long = || Problem::too_large("these cells contain too much text: request fewer of them");
-        (self.bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
+        if self.bytes > PROGRAM_VALUES_BYTES_MAX {
+            return Err(Problem::too_large("these cells contain too much text: request fewer of them"));
+        }
+        Ok(value)
     }
 }

@@ -10,6 +10,7 @@ use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde::{Deserialize, Serialize};
 use sha1::{Digest, Sha1};
+use shared::error_code::ErrorCode;
 use shared::limits::{IDEMPOTENCY_KEPT_SECONDS, IDEMPOTENCY_KEYS_MAX};
 use shared::names::DocumentId;
 use shared::resp::Value;
@@ -127,7 +128,9 @@ pub(super) async fn exclusively<T>(
     }
     let result = write.await;
     // An unconfirmed edit may still arrive, and an expired claim may belong to another service by now.
-    if claimed_at.elapsed() < CLAIM && !result.as_ref().is_err_and(|problem| problem.code == "unconfirmed") {
+    if claimed_at.elapsed() < CLAIM
+        && !result.as_ref().is_err_and(|problem| problem.code == ErrorCode::Unconfirmed)
+    {
         release(client, id, ANY_REVISION).await;
     }
     result

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustidocs_document::api::Page;
+use rustidocs_editor::address::qualified;
 use rustidocs_editor::records::RecordList;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::CellValue;
@@ -13,23 +15,21 @@ use utoipa::ToSchema;
 use super::Problem;
 use super::call::RecordQuery;
 use super::reads::CellReader;
-use super::workbook::name;
 use crate::store::export::WorkbookState;
+use crate::store::paging::PageQuery;
 
-/// Default and maximum number of records per page.
-const PAGE_RECORDS: usize = 100;
-const PAGE_RECORDS_MAX: usize = 1_000;
+type TableRecordPage = Page<TableRecord>;
+type TableOutlinePage = Page<TableOutline>;
 
 /// A page of records, from top to bottom.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct RecordPage {
+    #[serde(flatten)]
+    page: TableRecordPage,
     /// The column names, from left to right.
     columns: Vec<String>,
-    records: Vec<TableRecord>,
     /// The number of matching records on all pages.
     total: usize,
-    /// The `from` parameter for the next page, or `null` on the last page.
-    next: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -42,13 +42,14 @@ struct TableRecord {
     fields: BTreeMap<String, Value>,
 }
 
-/// The structure of a workbook.
+/// A page of a workbook's tables and lists of plain cells, and the rest of its structure.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WorkbookOutline {
     /// The used range of each sheet, such as `Sheet1!A1:C9`.
     sheets: Vec<String>,
     /// The tables, and the lists of plain cells.
-    tables: Vec<TableOutline>,
+    #[serde(flatten)]
+    page: TableOutlinePage,
     /// The defined names and their formulas.
     names: BTreeMap<String, String>,
 }
@@ -63,7 +64,12 @@ struct TableOutline {
     calculated: Vec<String>,
 }
 
-pub(super) fn outline(workbook: &Workbook) -> WorkbookOutline {
+/// Returns true if a table's name could also mean another list, on a sheet with the same name.
+fn is_ambiguous(workbook: &Workbook, table: &str) -> bool {
+    SheetScope::new(workbook, "").and_then(|scope| RecordList::named(&scope, table)).is_err()
+}
+
+pub(super) fn outline(workbook: &Workbook, page: &PageQuery) -> Result<WorkbookOutline, Problem> {
     let describe = |sheet: &Sheet, table: SheetTable| {
         let CellRange { first_row: row, first_col: col, .. } = table.range;
         let is_calculated = |col| {
@@ -81,19 +87,22 @@ pub(super) fn outline(workbook: &Workbook) -> WorkbookOutline {
                 .filter(|it| is_calculated(it.1))
                 .map(|it| it.0.clone())
                 .collect(),
-            range: name(sheet, table.range),
+            range: qualified(sheet, table.range),
             name: if table.name.is_empty() {
-                name(sheet, CellRange::cell(Position { row, col }))
+                qualified(sheet, CellRange::cell(Position { row, col }))
+            } else if is_ambiguous(workbook, &table.name) {
+                format!("={}", table.name)
             } else {
                 table.name
             },
             columns: table.columns,
         }
     };
-    let (mut sheets, mut tables) = (Vec::new(), Vec::new());
+    let mut sheets = Vec::new();
+    let mut tables = Vec::new();
     for sheet in workbook.sheets() {
         let [row, col] = <[usize; 2]>::from(sheet.used_extent()).map(|count| count.saturating_sub(1));
-        sheets.push(name(sheet, CellRange::between(Position::default(), Position { row, col })));
+        sheets.push(qualified(sheet, CellRange::between(Position::default(), Position { row, col })));
         let lists = workbook
             .plain_lists(sheet)
             .into_iter()
@@ -102,25 +111,23 @@ pub(super) fn outline(workbook: &Workbook) -> WorkbookOutline {
         tables.extend(sheet.tables().iter().cloned().chain(lists).map(|table| describe(sheet, table)));
     }
     let names = workbook.names().filter(|(name, _)| workbook.table(name).is_none());
-    WorkbookOutline {
+    Ok(WorkbookOutline {
         sheets,
-        tables,
+        page: page.select_in_order("tables", tables, |table| table.name.clone())?,
         names: names.map(|(name, formula)| (name.to_owned(), formula)).collect(),
-    }
+    })
 }
 
 pub(super) fn list(state: &WorkbookState, table: &str, query: RecordQuery) -> Result<RecordPage, Problem> {
-    let limit =
-        Some(query.limit.unwrap_or(PAGE_RECORDS)).filter(|limit| (1..=PAGE_RECORDS_MAX).contains(limit));
-    let limit =
-        limit.ok_or_else(|| Problem::invalid(format!("the limit must be from 1 to {PAGE_RECORDS_MAX}")))?;
     let list = RecordList::named(&SheetScope::new(&state.workbook, "")?, table)?;
-    let (values, mut rows) = (state.values()?, list.rows().collect::<Vec<_>>());
+    let values = state.values()?;
+    let mut rows = list.rows().collect::<Vec<_>>();
     if query.filter.len() > list.table.columns.len() {
         return Err(Problem::invalid("the filter has more columns than the table"));
     }
     for (column, wanted) in &query.filter {
-        let (index, mut accepted) = (list.index(&values, column)?, BTreeSet::<usize>::new());
+        let index = list.index(&values, column)?;
+        let mut accepted = BTreeSet::<usize>::new();
         for value in wanted.as_array().map_or(std::slice::from_ref(wanted), Vec::as_slice) {
             let matches =
                 list.matches(&index, &CellValue::deserialize(value).map_err(Problem::invalid)?, false);
@@ -130,10 +137,11 @@ pub(super) fn list(state: &WorkbookState, table: &str, query: RecordQuery) -> Re
         }
         rows.retain(|row| accepted.contains(row));
     }
-    let from = query.from.map_or(Ok(0), |id| list.row(&id))?;
-    let page = &rows[rows.partition_point(|row| *row < from)..];
-    let (mut cells, mut records) = (CellReader::new(&state.workbook, &values, query.rendering), Vec::new());
-    for &row in page.iter().take(limit) {
+    let total = rows.len();
+    let page = query.page.select_in_order("records", rows, |row| list.id(*row))?;
+    let mut cells = CellReader::new(&state.workbook, &values, query.rendering);
+    let mut records = Vec::new();
+    for row in page.data {
         let columns = list.table.columns.iter().zip(list.table.range.first_col..);
         let fields = columns.map(|(name, col)| {
             cells.bytes += name.len();
@@ -145,10 +153,6 @@ pub(super) fn list(state: &WorkbookState, table: &str, query: RecordQuery) -> Re
             fields: fields.collect::<Result<_, Problem>>()?,
         });
     }
-    Ok(RecordPage {
-        records,
-        total: rows.len(),
-        next: page.get(limit).map(|row| list.id(*row)),
-        columns: list.table.columns,
-    })
+    let page = Page { data: records, next_cursor: page.next_cursor };
+    Ok(RecordPage { page, total, columns: list.table.columns })
 }

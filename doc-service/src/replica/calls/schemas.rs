@@ -2,7 +2,7 @@
 
 use rustidocs_editor::Command;
 use rustidocs_editor::text::TextCommand;
-use rustidocs_editor::values::CellValue;
+use rustidocs_editor::values::{CellValue, Rendering};
 use rustidocs_files::Losses;
 use serde::Serialize;
 use serde_json::Value;
@@ -17,22 +17,12 @@ pub struct WriteValuesRequest {
     /// Keep strings as text, even if they look like numbers or formulas.
     #[schema(required = false)]
     pub raw: bool,
-}
-
-/// Rows of values to append.
-#[derive(Debug, ToSchema)]
-#[schema(example = json!({"values": [["cake", 4.5]]}))]
-pub struct AppendRowsRequest {
-    /// The rows. Strings are parsed as if typed by a user.
-    pub values: Vec<Vec<CellValue>>,
-    /// Keep strings as text, even if they look like numbers or formulas.
-    #[schema(required = false)]
-    pub raw: bool,
-    /// The sheet name. Defaults to the first sheet.
-    #[schema(required = false)]
-    pub sheet: String,
-    /// A table name, or a cell in the list. Required if the sheet has several lists.
-    pub table: Option<String>,
+    /// The form in which the values were read from these cells. Cells that still read the same are left
+    /// unchanged.
+    #[schema(rename = "as")]
+    pub rendering: Option<Rendering>,
+    /// Ignored, so that a response can be written back as it is.
+    pub range: Option<String>,
 }
 
 /// A spreadsheet or text command.
@@ -50,6 +40,9 @@ pub enum AnyCommand {
 pub struct RangeValues {
     /// The range address, including the sheet.
     pub range: String,
+    /// The form of the values.
+    #[serde(rename = "as")]
+    pub rendering: Rendering,
     /// The rows of values.
     #[schema(value_type = Vec<Vec<CellValue>>)]
     pub values: Vec<Value>,
@@ -67,15 +60,10 @@ pub struct CommandResult {
     pub added: Option<usize>,
     /// The name of a new sheet.
     pub sheet: Option<String>,
-    /// The copied cells.
-    pub text: Option<String>,
     /// Number of text matches the command applied to.
     pub places: Option<usize>,
     /// Number of duplicate rows that were removed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<usize>,
-    /// True if undo skipped content that other users have since edited.
-    pub partial: Option<bool>,
     /// True if an entered value is not in its cell's dropdown list.
     pub unlisted: Option<bool>,
     /// Address of the first total whose range was extended to include the new values.
@@ -89,10 +77,12 @@ pub struct CommandResult {
 }
 
 /// The outcome of a list of commands.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, ToSchema)]
 pub struct CommandResults {
     /// One result per command.
     pub results: Vec<CommandResult>,
+    /// The revision that the commands produced.
+    pub revision: String,
 }
 
 /// The result of replacing the content.

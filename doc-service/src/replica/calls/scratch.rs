@@ -1,7 +1,6 @@
 //! The scratch copy of a document, to which API writes are applied. This module performs no I/O, but a write
 //! can still be slow.
 
-use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::text::TextDocument;
 use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
@@ -12,6 +11,7 @@ use rustidocs_files::Format;
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::{Duration, Instant};
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, PIECE_BYTES};
 use shared::protocol::lib0::NUMBER_MAX;
 
@@ -88,7 +88,7 @@ impl Scratch {
                 }
                 ApplyOutcome::Waits => {
                     let message = "the update depends on edits that are missing from the document";
-                    return Err(Problem::new(StatusCode::CONFLICT, "missing_edits", message));
+                    return Err(Problem::new(ErrorCode::MissingEdits, message));
                 }
             }
         }
@@ -138,8 +138,11 @@ impl Scratch {
                 if scratch.is_rich(format, &target) =>
             {
                 // Rich text is not merged.
-                base.map_or(Ok(()), |_| Err(Problem::precondition_failed()))?;
-                scratch.write_rich(&text, format, &target, &mut pending).map(|()| json!({}))?
+                if base.is_some() {
+                    return Err(Problem::precondition_failed());
+                }
+                scratch.write_rich(&text, format, &target, &mut pending)?;
+                json!({})
             }
             (WriteOp::Text { text, .. }, Scratch::Text(scratch)) => {
                 scratch.write(&text, base, &mut pending)?
@@ -151,7 +154,7 @@ impl Scratch {
             (WriteOp::Content(..) | WriteOp::Text { .. }, _) => {
                 let message = "a text document can only be replaced with text, Markdown, HTML or JSON, and a \
                     spreadsheet with CSV, TSV or xlsx";
-                return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", message));
+                return Err(Problem::new(ErrorCode::UnsupportedFormat, message));
             }
             (WriteOp::Restore(state), _) => self.restore(&state, &mut pending).map(|()| json!({}))?,
             (WriteOp::Suggestion(anchor, words), Scratch::Text(text)) => {
@@ -161,9 +164,9 @@ impl Scratch {
             (WriteOp::Suggestion(..), _) => {
                 return Err(Problem::invalid("suggestions are only available in text documents"));
             }
-            (WriteOp::Commands(commands), Scratch::Text(text)) => text.run(commands, &mut pending)?,
+            (WriteOp::Commands(commands), Scratch::Text(text)) => text.run(&commands, &mut pending)?,
             (WriteOp::Commands(commands), Scratch::Workbook(workbook)) => {
-                workbook.run(&mut user, commands, &mut pending)?
+                workbook.run(&mut user, &commands, &mut pending)?
             }
             (WriteOp::Values(range, body), Scratch::Workbook(workbook)) => {
                 workbook.enter_values(&mut user, &range, body, &mut pending)?
@@ -182,15 +185,19 @@ impl PendingEdit {
     pub(super) fn add(&mut self, updates: Vec<Vec<u8>>) -> Result<(), Problem> {
         self.bytes += updates.iter().map(Vec::len).sum::<usize>();
         self.updates.extend(updates);
-        let too_long =
-            || Problem::too_large(format!("the edit exceeds the limit of {LONG_MESSAGE_BYTES_MAX} bytes"));
-        (self.bytes <= LONG_MESSAGE_BYTES_MAX).then_some(()).ok_or_else(too_long)
+        if self.bytes > LONG_MESSAGE_BYTES_MAX {
+            let message = format!("the edit exceeds the limit of {LONG_MESSAGE_BYTES_MAX} bytes");
+            return Err(Problem::too_large(message));
+        }
+        Ok(())
     }
 
     /// Rejects further commands once the request has taken too long.
     pub(super) fn check_deadline(&self) -> Result<(), Problem> {
-        let too_slow = || Problem::too_large("the commands took too long: send fewer at a time");
-        (self.begun_at.elapsed() < COMMANDS_DEADLINE).then_some(()).ok_or_else(too_slow)
+        if self.begun_at.elapsed() >= COMMANDS_DEADLINE {
+            return Err(Problem::too_large("the commands took too long: send fewer at a time"));
+        }
+        Ok(())
     }
 
     /// Merges all updates into a single update so that they are applied atomically.
@@ -214,5 +221,5 @@ pub fn initial_state(options: DocumentOptions, write: WriteOp) -> Result<Bytes, 
 }
 
 pub(super) fn no_cells_error() -> Problem {
-    Problem::new(StatusCode::CONFLICT, "not_a_sheet", "text documents have no cells")
+    Problem::new(ErrorCode::NotASheet, "text documents have no cells")
 }

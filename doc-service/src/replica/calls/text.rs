@@ -1,6 +1,5 @@
 //! API writes to text documents.
 
-use axum::http::StatusCode;
 use rustidocs_document::history::restore::restore_update;
 use rustidocs_document::rich::{Placement, RichTextNode, RootChoice};
 use rustidocs_document::text::{self, normalize_newlines};
@@ -10,6 +9,7 @@ use rustidocs_editor::text::{apply_to_text, check_plain_text};
 use rustidocs_files::Format;
 use rustidocs_runtime::rng;
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
@@ -26,8 +26,8 @@ pub(super) struct ScratchText {
 }
 
 impl ScratchText {
-    pub(super) fn run(&mut self, request: Value, pending: &mut PendingEdit) -> Result<Value, Problem> {
-        commands::run_all(request, pending, |command, pending| {
+    pub(super) fn run(&mut self, commands: &[Value], pending: &mut PendingEdit) -> Result<Value, Problem> {
+        commands::run_all(commands, pending, |command, pending| {
             let outcome = apply_to_text(&mut self.document, command)?;
             pending.add(outcome.updates)?;
             Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
@@ -42,15 +42,13 @@ impl ScratchText {
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         check_plain_text(&self.document)?;
-        let (current, written) = (self.document.visible().to_string(), normalize_newlines(written));
+        let current = self.document.visible().to_string();
+        let written = normalize_newlines(written);
         let Merged { text, hunks, conflicts } =
             merge(base.unwrap_or(&current), &current, &written, OnConflict::Reject);
         if !conflicts.is_empty() {
             let message = "someone else has changed the same text since you read it: read it again and retry";
-            return Err(Problem {
-                conflicts,
-                ..Problem::new(StatusCode::CONFLICT, "edit_conflict", message)
-            });
+            return Err(Problem { conflicts, ..Problem::new(ErrorCode::EditConflict, message) });
         }
         self.apply(&text, &hunks, pending)?;
         Ok(json!(ReplaceResult { merged: (text != written).then_some(true), not_kept: None }))
@@ -94,7 +92,8 @@ impl ScratchText {
         let earlier = TextDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::corrupt)?;
         let is_plain = has_plain_content(&earlier)? && has_plain_content(&self.document)?;
         if is_plain {
-            let (text, current) = (earlier.visible().to_string(), self.document.visible().to_string());
+            let text = earlier.visible().to_string();
+            let current = self.document.visible().to_string();
             self.apply(&text, &hunks(&current, &text), pending)?;
         }
         let document = self.document.document();

@@ -1,14 +1,15 @@
 //! Names and reads versions, and restores documents from the trash. Callers must check permissions.
 
-use axum::http::StatusCode;
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::time::now_ms;
+use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
 
 use super::Problem;
+use super::revision::{Revision, find_content};
 use crate::auth::Claims;
 use crate::room::request::NOTHING;
 use crate::room::save::initial_content::{InitialContent, publish};
@@ -28,7 +29,7 @@ use crate::store::history::versions::Marker;
 /// Fails if the service has no object store.
 pub fn history(service: &Service) -> Result<&HistoryStore, Problem> {
     let message = "version history and trash are disabled: start the service with --objects";
-    service.history.as_deref().ok_or_else(|| Problem::new(StatusCode::CONFLICT, "no_history", message))
+    service.history.as_deref().ok_or_else(|| Problem::new(ErrorCode::NoHistory, message))
 }
 
 /// Creates a version that includes all edits made so far. Returns the version's position once it is saved.
@@ -41,32 +42,39 @@ pub async fn create_version(service: &Service, id: &DocumentId, marker: &Marker)
     Ok(publish(&DocumentClient::new(&service.client, id), vec![NOTHING.to_vec()], marker.into()).await?)
 }
 
-/// Returns a version's content. The id `current` refers to the latest state of the document.
+/// Returns the content at a revision. The name `current` refers to the latest state of the document.
 ///
 /// # Errors
 ///
-/// Fails if there is no such version, or a part of the history cannot be read.
-pub async fn content(timeline: &Timeline<'_>, version: &str) -> Result<CatchUp, Problem> {
-    let unknown = || Problem::new(StatusCode::NOT_FOUND, "no_version", "version not found");
-    let position =
-        if version == "current" { timeline.end } else { version.parse().map_err(|_| unknown())? };
-    timeline.content(position).await?.ok_or_else(unknown)
+/// Fails if the history does not have the revision, or a part of it cannot be read.
+pub async fn content(
+    service: &Service,
+    timeline: &Timeline<'_>,
+    options: DocumentOptions,
+    revision: &str,
+) -> Result<CatchUp, Problem> {
+    let unknown = || Problem::new(ErrorCode::NoRevision, "this revision is not in the document's history");
+    let revision = match revision {
+        "current" => Revision::Position(timeline.end),
+        other => other.parse().map_err(|_| unknown())?,
+    };
+    find_content(service, timeline, options, revision).await?.ok_or_else(unknown)
 }
 
-/// Returns a version's position and the document state at that point.
+/// Returns a revision's position in the log and the document state at that point.
 ///
 /// # Errors
 ///
-/// Fails if the document or version does not exist, or cannot be loaded right now.
+/// Fails if the document or revision does not exist, or cannot be loaded right now.
 pub async fn state(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    version: &str,
+    revision: &str,
 ) -> Result<(LogId, DocumentOptions, EncodedDocument), Problem> {
     let (history, meta, _turn) =
         (history(service)?, service.info(id).await?, service.acquire_work_permit(claims).await?);
-    let content = content(&history.timeline(&meta).await?, version).await?;
+    let content = content(service, &history.timeline(&meta).await?, meta.options(), revision).await?;
     Ok((content.position, meta.options(), load::encode(&service.memory, meta.options(), content).await?))
 }
 
@@ -121,7 +129,7 @@ pub async fn undelete(
     match create(service, &meta, document, position).await {
         Err(CatalogError::Exists(id)) => {
             let message = format!("another document now uses the id {id}: delete that document first");
-            return Err(Problem::new(StatusCode::CONFLICT, "exists", message));
+            return Err(Problem::new(ErrorCode::Exists, message));
         }
         created => created?,
     }

@@ -2,21 +2,20 @@
 
 use std::sync::Arc;
 
-use axum::http::StatusCode;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, UpdateValidationError};
+use rustidocs_editor::address::{self, Location};
 use rustidocs_editor::reference::SheetScope;
-use rustidocs_editor::values::CellValue;
+use rustidocs_editor::values::{CellValue, Rendering};
 use rustidocs_editor::{
     Command, CommandLimits, CommandNotice, CommandRejection, EditorUser, Operation, RangeRef,
 };
 use rustidocs_files::text::{self, CsvDialect};
 use rustidocs_files::{self as files, Format, ImportOptions, Losses};
 use rustidocs_runtime::rng;
-use rustidocs_sheet::{
-    Axis, CellRange, Position, Sheet, SheetDocument, SheetEdit, Workbook, WorkbookChange, formula,
-};
+use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument, SheetEdit, Workbook, WorkbookChange};
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
@@ -53,23 +52,29 @@ impl ScratchWorkbook {
         &mut self,
         user: &mut EditorUser,
         address: &str,
-        body: Value,
+        mut body: Value,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
+        // The body can be the response to a read. The URL alone determines the cells.
+        if let Some(fields) = body.as_object_mut() {
+            fields.remove("range");
+            fields.remove("revision");
+        }
         let (sheet, range) = resolve_range(self.document.workbook(), address)?;
-        let target = json!({ "do": "set_values", "sheet": **sheet.id(), "range": RangeRef::from(range) });
-        Ok(json!(self.run_command(user, commands::read(&commands::complete(target, body)?)?, pending)?))
+        let target = json!({ "do": "set_values", "sheet": sheet.name(), "range": RangeRef::from(range) });
+        let command = commands::read(&commands::complete(target, body)?)?;
+        Ok(json!(self.run_command(user, command, pending)?))
     }
 
     pub(super) fn run(
         &mut self,
         user: &mut EditorUser,
-        request: Value,
+        commands: &[Value],
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
-        // Undo only reverts commands from the same request.
+        // API clients cannot undo, so their undo history would only use memory.
         self.document.remove_author(user.id);
-        commands::run_all(request, pending, |command, pending| self.run_command(user, command, pending))
+        commands::run_all(commands, pending, |command, pending| self.run_command(user, command, pending))
     }
 
     /// Replaces the whole workbook with an xlsx file, or one sheet's values with CSV or TSV.
@@ -87,7 +92,9 @@ impl ScratchWorkbook {
             self.publish(edit, pending)?;
             return Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }));
         }
-        let (workbook, first) = (source.workbook(), SheetScope::new(source.workbook(), "")?.sheet);
+
+        let workbook = source.workbook();
+        let first = SheetScope::new(workbook, "")?.sheet;
         let (rows, cols) = first.used_extent();
         if rows.saturating_mul(cols) > SHEET_CELLS_MAX {
             return Err(Problem::too_large(format!("a table can have at most {SHEET_CELLS_MAX} cells")));
@@ -96,18 +103,21 @@ impl ScratchWorkbook {
             |row, col| first.key_at(row, col).map(|key| workbook.input_text(first, key)).unwrap_or_default();
         let values =
             (0..rows).map(|row| (0..cols).map(|col| CellValue::Text(cell(row, col))).collect()).collect();
-        let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
-        let clear =
-            |row, col| Operation::Clear { range: CellRange::between(Position { row, col }, end).into() };
-        let range = RangeRef::Address("A1".into());
+
         // File limits were already checked, and the cells above use the default input format.
-        (user.bounds, user.context) = (CommandLimits::Alone, *workbook.input_context());
-        let beside = [(rows <= end.row).then(|| clear(rows, 0)), (cols <= end.col).then(|| clear(0, cols))];
-        for operation in
-            beside.into_iter().flatten().chain([Operation::SetValues { range, values, raw: false }])
-        {
-            self.run_command(&mut user, operation.on_sheet(sheet), pending)?;
+        user.bounds = CommandLimits::Alone;
+        user.context = *workbook.input_context();
+
+        let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
+        for outside in [Position { row: rows, col: 0 }, Position { row: 0, col: cols }] {
+            if outside.row <= end.row && outside.col <= end.col {
+                let clear = Operation::Clear { range: CellRange::between(outside, end).into() };
+                self.run_command(&mut user, clear.on_sheet(sheet), pending)?;
+            }
         }
+        let range = CellRange::cell(Position::default()).into();
+        let enter = Operation::SetValues { range, values, raw: false, rendering: Some(Rendering::Formulas) };
+        self.run_command(&mut user, enter.on_sheet(sheet), pending)?;
         Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }))
     }
 
@@ -124,35 +134,45 @@ impl ScratchWorkbook {
         command: Command,
         pending: &mut PendingEdit,
     ) -> Result<CommandResult, Problem> {
-        // A dropdown list may take its options from formulas.
-        let needs_values = command.operation.needs_values() || self.document.workbook().has_validations();
+        let command = command.resolve_names(self.document.workbook())?;
+        let needs_values = command.needs_values_in(self.document.workbook());
         let values = if needs_values { self.computed_values()? } else { Arc::default() };
-        let id = SheetScope::new(self.document.workbook(), &command.sheet)?.sheet.id().clone();
+        let sheet = command.sheet.clone();
+
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
         self.publish(outcome.edit, pending)?;
+
         let workbook = self.document.workbook();
-        let (id, ids) = outcome.records.map_or((id, None), |(sheet, ids)| (sheet, Some(ids)));
+        let new_sheet = outcome.new_sheet.and_then(|id| workbook.sheet(&id));
         let mut result = CommandResult {
-            ids,
             added: outcome.added,
-            sheet: outcome.new_sheet.and_then(|id| workbook.sheet(&id)).map(|new| new.name().to_owned()),
-            text: outcome.copied.map(|copied| copied.text),
+            sheet: new_sheet.map(|sheet| sheet.name().to_owned()),
             ..CommandResult::default()
         };
-        if let Some((sheet, selection)) = workbook.sheet(&id).zip(outcome.selection) {
+        let sheet = match outcome.records {
+            Some((sheet, ids)) => {
+                result.ids = Some(ids);
+                workbook.sheet(&sheet)
+            }
+            None => workbook.sheet(&sheet),
+        };
+        if let Some((sheet, selection)) = sheet.zip(outcome.selection) {
             // A user's concurrent edit can change the address of a record, but not its id.
-            result.range = result.ids.is_none().then(|| name(sheet, selection.range()));
+            result.range = result.ids.is_none().then(|| address::qualified(sheet, selection.range()));
             pending.cursor = sheet.cursor(&selection);
         }
+
         for notice in outcome.notices {
             match notice {
-                CommandNotice::Partial => result.partial = Some(true),
+                // Only undo and redo can be partial.
+                CommandNotice::Partial => {}
                 CommandNotice::Unlisted => result.unlisted = Some(true),
                 CommandNotice::Extended(total) => result.extended = Some(total.name()),
                 CommandNotice::Removed(rows) => result.removed = Some(rows),
                 CommandNotice::Emptied(cells) => result.emptied = Some(cells),
                 CommandNotice::Replaced { cells, hidden } => {
-                    (result.replaced, result.hidden) = (Some(cells), Some(hidden))
+                    result.replaced = Some(cells);
+                    result.hidden = Some(hidden);
                 }
             }
         }
@@ -175,36 +195,24 @@ impl ScratchWorkbook {
     fn computed_values(&mut self) -> Result<Arc<Values>, Problem> {
         let evaluator = match &mut self.evaluator {
             Some(evaluator) => evaluator,
-            none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),
+            none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::unavailable)?),
         };
         evaluator.apply_changes(self.document.workbook(), &std::mem::take(&mut self.uncomputed));
         evaluator.wait(COMPUTE_DEADLINE).ok_or_else(|| ExportError::NotComputed.into())
     }
 }
 
-/// Resolves an address, a defined name, or a whole sheet to a range.
-pub(super) fn resolve_range<'w>(
-    workbook: &'w Workbook,
-    address: &str,
-) -> Result<(&'w Sheet, CellRange), Problem> {
-    let first = SheetScope::new(workbook, "")?.sheet.id();
-    let cells = workbook
-        .resolve_location(address, first)
-        .and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
-    let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
-    let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
-    let sheet = workbook.sheet_by_name(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
-    cells.or(sheet.map(|sheet| (sheet, CellRange::between(Position::default(), end)))).ok_or_else(|| {
-        let message =
-            format!("invalid range {address}: use A1:C9, Sheet2!B:B, a named range, or a sheet name");
-        Problem::new(StatusCode::NOT_FOUND, "no_cell", message)
-    })
+/// Resolves the range in a URL.
+pub(super) fn resolve_range<'w>(workbook: &'w Workbook, reference: &str) -> Result<Location<'w>, Problem> {
+    address::resolve(workbook, reference).map_err(range_error)
 }
 
-pub(super) fn name(sheet: &Sheet, range: CellRange) -> String {
-    let mut name = String::new();
-    formula::convert::push_sheet_name(&mut name, sheet.name());
-    name + &range.name()
+/// Converts the error for a range in a URL. If the range does not exist, neither does the resource.
+pub(super) fn range_error(rejection: CommandRejection) -> Problem {
+    if rejection.code() == ErrorCode::NoCell {
+        return Problem::new(ErrorCode::NoRange, rejection);
+    }
+    rejection.into()
 }
 
 /// Parses a file in a separate process and returns it as a new document.

@@ -6,11 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::http::StatusCode;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use rustidocs_document::ApplyOutcome;
-use rustidocs_document::history::schema::VersionReason;
+use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::users::presence::SheetCursor;
@@ -18,11 +17,13 @@ use rustidocs_editor::{CommandLimits, EditorUser};
 use rustidocs_files::Format;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
+use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::ClientId;
 
 use super::call::{Body, CallOptions, WriteOp, check_revision};
 use super::receipts::{self, Receipt, Receipts};
+use super::revision::Revision;
 use super::scratch::Scratch;
 use super::{CallResponse, Problem, bases, versions};
 use crate::replica::presence::Collaborators;
@@ -113,7 +114,7 @@ impl ApiWriter {
         let receipt = match known {
             Some(receipt) if receipt.digest != digest => {
                 let message = "this Idempotency-Key was already used for a different request";
-                return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key_reused", message));
+                return Err(Problem::new(ErrorCode::KeyReused, message));
             }
             Some(receipt) => {
                 self.republish_if_unsaved(&receipt, author, receipts.as_ref()).await?;
@@ -130,21 +131,22 @@ impl ApiWriter {
         user: EditorUser,
         author: Author,
         write: WriteOp,
-        if_match: Option<Vec<u64>>,
+        if_match: Option<Vec<Revision>>,
         digest: String,
         receipts: Option<&Receipts<'_>>,
     ) -> Result<Receipt, Problem> {
-        let (is_conditional, is_text) = (if_match.is_some(), matches!(write, WriteOp::Text { .. }));
+        let is_conditional = if_match.is_some();
+        let is_text = matches!(write, WriteOp::Text { .. });
         if is_conditional || write.needs_latest() {
             self.catch_up().await.inspect_err(|_| self.scratch = None)?;
         }
         let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
-        let (service, id) = (self.registry.service.clone(), self.id.clone());
+        let service = self.registry.service.clone();
+        let id = self.id.clone();
         let base = match write {
-            WriteOp::Text { base: Some(base), .. } if base != before => {
-                let message =
-                    "the base revision has expired, or was not read as text: read the document again";
-                let unknown = Problem::new(StatusCode::PRECONDITION_FAILED, "unknown_base", message);
+            WriteOp::Text { base: Some(base), .. } if base != Revision::State(before) => {
+                let message = "the base revision is unknown or has expired: read the document again";
+                let unknown = Problem::new(ErrorCode::UnknownBase, message);
                 Some(bases::find(&service.client, &id, base).await?.ok_or(unknown)?)
             }
             _ => None,
@@ -153,8 +155,8 @@ impl ApiWriter {
             return Err(Problem::precondition_failed());
         }
         let reason = match write {
-            WriteOp::Content(..) | WriteOp::Text { base: None, .. } => Some(VersionReason::BeforeImport),
-            WriteOp::Restore(_) | WriteOp::Revert(_) => Some(VersionReason::BeforeRestore),
+            WriteOp::Content(..) | WriteOp::Text { base: None, .. } => Some(HistoryReason::BeforeImport),
+            WriteOp::Restore(_) | WriteOp::Revert(_) => Some(HistoryReason::BeforeRestore),
             _ => None,
         };
         let written = async {
@@ -169,7 +171,7 @@ impl ApiWriter {
             if reason.is_some() && service.history.is_some() && receipt.revision != before {
                 let marker = Marker { version: reason, author: author.clone(), ..Marker::default() };
                 let position = versions::create_version(&service, &id, &marker).await?;
-                if reason == Some(VersionReason::BeforeRestore) {
+                if reason == Some(HistoryReason::BeforeRestore) {
                     receipt.answer["undo"] = position.to_string().into();
                 }
             }
@@ -177,7 +179,7 @@ impl ApiWriter {
                 && !receipts.begin(&receipt).await?
             {
                 let message = "another request with this Idempotency-Key is in progress: try again";
-                return Err(Problem::new(StatusCode::CONFLICT, "in_progress", message));
+                return Err(Problem::new(ErrorCode::InProgress, message));
             }
             self.show_presence(&author, cursor, SHOWN_FOR).await;
             let text = self.scratch.as_mut().and_then(Scratch::text).filter(|_| is_text);
@@ -196,8 +198,9 @@ impl ApiWriter {
         {
             self.scratch = None;
         }
-        let has_changed =
-            written.as_ref().map_or_else(|problem| problem.code == "unconfirmed", |it| it.revision != before);
+        let has_changed = written
+            .as_ref()
+            .map_or_else(|problem| problem.code == ErrorCode::Unconfirmed, |it| it.revision != before);
         if is_conditional && !has_changed {
             receipts::release(&service.client, &id, before).await;
         }
@@ -304,8 +307,7 @@ impl ApiWriter {
         &mut self,
         work: impl FnOnce(&mut Scratch) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
-        let mut scratch =
-            self.scratch.take().ok_or_else(|| Problem::busy("the document is being reloaded"))?;
+        let mut scratch = self.scratch.take().ok_or_else(CloseReason::reloading)?;
         let (result, scratch) =
             task::spawn_blocking(move || (work(&mut scratch), scratch)).await.map_err(Problem::corrupt)?;
         self.scratch = Some(scratch).filter(|scratch| !scratch.document().is_broken());

@@ -11,11 +11,13 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use crate::replica::calls::revision::Revision;
+
 /// A document event.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Event {
-    /// The id from which a client can resume.
-    id: String,
+    /// The document's revision after this event.
+    revision: String,
     /// The author of the change, or `null` if the author is unknown or the change has multiple authors.
     #[schema(required)]
     author: Option<Author>,
@@ -65,11 +67,13 @@ impl Serialize for Cells {
 }
 
 /// Encodes an event as one line of JSON.
-pub(super) fn encode(id: String, author: Option<Author>, news: EventPayload) -> Bytes {
-    serde_json::to_vec(&Event { id, author, news }).unwrap_or_default().into()
+pub(super) fn encode(revision: u64, author: Option<Author>, news: EventPayload) -> Bytes {
+    let revision = Revision::State(revision).to_string();
+    serde_json::to_vec(&Event { revision, author, news }).unwrap_or_default().into()
 }
 
-/// Returns the id of an encoded event. The id is always the first field and never contains escape sequences.
-pub fn event_id(json: &[u8]) -> Option<&[u8]> {
-    json.strip_prefix(br#"{"id":""#)?.split(|byte| *byte == b'"').next()
+/// Returns the revision of an encoded event. It is always the first field and never contains escape
+/// sequences.
+pub fn event_revision(json: &[u8]) -> Option<&[u8]> {
+    json.strip_prefix(br#"{"revision":""#)?.split(|byte| *byte == b'"').next()
 }

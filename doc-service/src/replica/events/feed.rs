@@ -28,6 +28,8 @@ const LAG_MAX: Duration = Duration::from_secs(2);
 pub(crate) struct Feed {
     /// The content as of the most recent event, including an event that is still being encoded.
     current: Arc<Snapshot>,
+    /// The revision of `current`.
+    revision: u64,
     pending: VecDeque<PendingChange>,
     encoding: Option<JoinHandle<Result<EncodedEvent, ExportError>>>,
     recent: RecentEvents,
@@ -41,6 +43,7 @@ pub(crate) struct Feed {
 
 struct PendingChange {
     after: Snapshot,
+    revision: u64,
     author: Option<Author>,
     delta: Option<Vec<Delta>>,
     since: Instant,
@@ -52,12 +55,13 @@ enum EncodedEvent {
 }
 
 impl Feed {
-    pub(crate) fn new(current: Snapshot) -> Feed {
+    pub(crate) fn new(current: Snapshot, revision: u64) -> Feed {
         Feed {
             current: current.into(),
+            revision,
             pending: VecDeque::new(),
             encoding: None,
-            recent: RecentEvents::new(),
+            recent: RecentEvents::new(revision),
             content: None,
             joining: Vec::new(),
             followers: Vec::new(),
@@ -65,15 +69,16 @@ impl Feed {
         }
     }
 
-    /// Adds a subscriber. Its stream resumes after the event with id `after` if possible, and otherwise
-    /// starts with the full content.
-    pub(crate) fn subscribe(&mut self, follower: Outbox, after: Option<&str>) -> Result<(), CloseReason> {
+    /// Adds a subscriber. Its stream resumes after the `base` revision if possible, and otherwise starts
+    /// with the full content.
+    pub(crate) fn subscribe(&mut self, follower: Outbox, base: Option<u64>) -> Result<(), CloseReason> {
         self.used_at = Instant::now();
         self.followers.retain(|follower| !follower.is_closed());
         if self.followers.len() + self.joining.len() >= FEED_FOLLOWERS_MAX {
             return Err(CloseReason::Full("subscribers to this document"));
         }
-        match after.and_then(|id| self.recent.after(id)).or_else(|| Some(vec![self.content.clone()?])) {
+        let missed = base.and_then(|base| self.recent.after(base)).filter(|_| !self.current.is_volatile());
+        match missed.or_else(|| Some(vec![self.content.clone()?])) {
             Some(events) => {
                 follower.push(&events);
                 self.followers.push(follower);
@@ -84,11 +89,17 @@ impl Feed {
     }
 
     /// Queues a snapshot of the content after an edit. For a text document, `delta` describes the edit.
-    pub(crate) fn push(&mut self, after: Snapshot, author: Option<Author>, delta: Vec<Delta>) {
+    pub(crate) fn push(&mut self, after: Snapshot, revision: u64, author: Option<Author>, delta: Vec<Delta>) {
         // Each pending workbook snapshot requires a recalculation.
         let continues = matches!(after, Snapshot::Workbook(_))
             && self.pending.back().is_some_and(|last| last.author == author);
-        self.pending.push_back(PendingChange { after, author, delta: Some(delta), since: Instant::now() });
+        self.pending.push_back(PendingChange {
+            after,
+            revision,
+            author,
+            delta: Some(delta),
+            since: Instant::now(),
+        });
         if continues || self.pending.len() > FEED_PENDING_MAX {
             self.merge_last_two();
         }
@@ -100,18 +111,19 @@ impl Feed {
         let Some(encoding) = &mut self.encoding else { return std::future::pending().await };
         let encoded = encoding.await.unwrap_or(Err(ExportError::Damaged));
         self.encoding = None;
-        match encoded.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
+        match encoded.map_err(|error| CloseReason::ClusterUnavailable(error.to_string()))? {
             EncodedEvent::Content(event) => {
                 self.joining.retain(|follower| follower.push(std::slice::from_ref(&event)));
                 self.followers.append(&mut self.joining);
                 self.content = Some(event);
             }
-            EncodedEvent::Change(Some(event)) => {
-                self.followers.retain(|follower| follower.push(std::slice::from_ref(&event)));
-                self.recent.push(event);
+            EncodedEvent::Change(event) => {
+                if let Some(event) = &event {
+                    self.followers.retain(|follower| follower.push(std::slice::from_ref(event)));
+                }
+                self.recent.push(self.revision, event);
                 self.content = None;
             }
-            EncodedEvent::Change(None) => {}
         }
         Ok(())
     }
@@ -132,20 +144,22 @@ impl Feed {
 
     fn encode_next(&mut self) -> Option<JoinHandle<Result<EncodedEvent, ExportError>>> {
         if !self.joining.is_empty() {
-            let (id, current) = (self.recent.last_id(), self.current.clone());
+            let revision = self.revision;
+            let current = self.current.clone();
             return Some(task::spawn_blocking(move || {
-                Ok(EncodedEvent::Content(event::encode(id, None, current.content()?)))
+                Ok(EncodedEvent::Content(event::encode(revision, None, current.content()?)))
             }));
         }
         if self.pending.front()?.since.elapsed() >= LAG_MAX {
             (1..self.pending.len()).for_each(|_| self.merge_last_two());
         }
-        let PendingChange { after, author, delta, .. } = self.pending.pop_front()?;
-        let (id, after) = (self.recent.next_id(), Arc::new(after));
+        let PendingChange { after, revision, author, delta, .. } = self.pending.pop_front()?;
+        let after = Arc::new(after);
+        self.revision = revision;
         let before = std::mem::replace(&mut self.current, after.clone());
         Some(task::spawn_blocking(move || {
             Ok(EncodedEvent::Change(
-                after.diff_since(&before, delta)?.map(|news| event::encode(id, author, news)),
+                after.diff_since(&before, delta)?.map(|news| event::encode(revision, author, news)),
             ))
         }))
     }
@@ -153,7 +167,9 @@ impl Feed {
     fn merge_last_two(&mut self) {
         if let Some((later, earlier)) = self.pending.pop_back().zip(self.pending.back_mut()) {
             earlier.author.take_if(|author| Some(&*author) != later.author.as_ref());
-            (earlier.after, earlier.delta) = (later.after, None);
+            earlier.after = later.after;
+            earlier.revision = later.revision;
+            earlier.delta = None;
         }
     }
 }
@@ -172,11 +188,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn events_include_their_author_unless_the_feed_is_lagging() {
-        let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::default()));
+        let (mut feed, follower) = (Feed::new(text(""), 0), EventFollower(Outbox::default()));
         feed.subscribe(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {
             feed.push(
                 text(content),
+                content.len() as u64,
                 Some(Author { name: Some(name.into()), ..Author::default() }),
                 Vec::new(),
             );
@@ -184,11 +201,11 @@ mod tests {
         let mut next = async || {
             feed.advance().await.unwrap();
             let event: Value = serde_json::from_slice(&follower.next().await.unwrap()[0]).unwrap();
-            json!([event["author"]["name"], event["delta"]])
+            json!([event["revision"], event["author"]["name"], event["delta"]])
         };
-        assert_eq!(next().await, json!([null, null]), "the content should be sent first");
-        assert_eq!(next().await, json!(["Ana", [{ "insert": "a" }]]));
+        assert_eq!(next().await, json!(["0000000000000000", null, null]), "the content should be sent first");
+        assert_eq!(next().await, json!(["0000000000000001", "Ana", [{ "insert": "a" }]]));
         tokio::time::advance(LAG_MAX).await;
-        assert_eq!(next().await, json!([null, [{ "retain": 1 }, { "insert": "bc" }]]));
+        assert_eq!(next().await, json!(["0000000000000003", null, [{ "retain": 1 }, { "insert": "bc" }]]));
     }
 }

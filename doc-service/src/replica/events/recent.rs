@@ -1,49 +1,53 @@
 //! Buffers a document's recent events so that subscribers can resume after a disconnect.
-//!
-//! An event id consists of a random feed id and a counter, so ids from another service instance or an earlier
-//! feed never match.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use rustidocs_runtime::rng;
 use shared::limits::FEED_KEPT_BYTES_MAX;
 
-/// The most recent events, in order.
+/// The most recent changes, in order.
 pub(super) struct RecentEvents {
-    prefix: String,
-    /// Total number of events so far.
-    count: usize,
-    events: VecDeque<Bytes>,
+    /// The revision before the oldest change.
+    start: u64,
+    changes: VecDeque<Change>,
     bytes: usize,
 }
 
+struct Change {
+    /// The revision after the change.
+    revision: u64,
+    /// `None` for a change that subscribers do not see, such as formatting.
+    event: Option<Bytes>,
+}
+
+impl Change {
+    fn bytes(&self) -> usize {
+        size_of::<Change>() + self.event.as_ref().map_or(0, Bytes::len)
+    }
+}
+
 impl RecentEvents {
-    pub(super) fn new() -> RecentEvents {
-        RecentEvents { prefix: rng::random_id() + "-", count: 0, events: VecDeque::new(), bytes: 0 }
+    pub(super) fn new(revision: u64) -> RecentEvents {
+        RecentEvents { start: revision, changes: VecDeque::new(), bytes: 0 }
     }
 
-    /// Returns the last event's id, which identifies the current content.
-    pub(super) fn last_id(&self) -> String {
-        format!("{}{}", self.prefix, self.count)
-    }
-
-    pub(super) fn next_id(&self) -> String {
-        format!("{}{}", self.prefix, self.count + 1)
-    }
-
-    pub(super) fn push(&mut self, event: Bytes) {
-        (self.count, self.bytes) = (self.count + 1, self.bytes + event.len());
-        self.events.push_back(event);
-        while self.bytes > FEED_KEPT_BYTES_MAX {
-            self.bytes -= self.events.pop_front().map_or(self.bytes, |oldest| oldest.len());
+    pub(super) fn push(&mut self, revision: u64, event: Option<Bytes>) {
+        let change = Change { revision, event };
+        self.bytes += change.bytes();
+        self.changes.push_back(change);
+        while self.bytes > FEED_KEPT_BYTES_MAX
+            && let Some(oldest) = self.changes.pop_front()
+        {
+            self.bytes -= oldest.bytes();
+            self.start = oldest.revision;
         }
     }
 
-    /// Returns the events after the given id, provided that they are all still buffered.
-    pub(super) fn after(&self, id: &str) -> Option<Vec<Bytes>> {
-        let missed = self.count.checked_sub(id.strip_prefix(&self.prefix)?.parse().ok()?)?;
-        Some(self.events.range(self.events.len().checked_sub(missed)?..).cloned().collect())
+    /// Returns the events after a revision, provided that they are all still buffered.
+    pub(super) fn after(&self, revision: u64) -> Option<Vec<Bytes>> {
+        let mut revisions = [self.start].into_iter().chain(self.changes.iter().map(|change| change.revision));
+        let first = revisions.position(|known| known == revision)?;
+        Some(self.changes.range(first..).filter_map(|change| change.event.clone()).collect())
     }
 }
 
@@ -53,15 +57,14 @@ mod tests {
 
     #[test]
     fn resuming_requires_complete_event_history() {
-        let mut recent = RecentEvents::new();
-        let start = recent.last_id();
-        recent.push(vec![0; FEED_KEPT_BYTES_MAX].into());
-        let first = recent.last_id();
-        recent.push("second".into());
-        assert_eq!(recent.after(&first), Some(vec!["second".into()]));
-        assert_eq!(recent.after(&recent.last_id()), Some(vec![]));
-        for id in [start, recent.next_id(), RecentEvents::new().next_id(), "1".to_owned()] {
-            assert_eq!(recent.after(&id), None, "{id}");
+        let mut recent = RecentEvents::new(10);
+        recent.push(11, Some(vec![0; FEED_KEPT_BYTES_MAX].into()));
+        recent.push(12, None);
+        recent.push(13, Some("last".into()));
+        for revision in [11, 12] {
+            assert_eq!(recent.after(revision), Some(vec!["last".into()]), "{revision}");
         }
+        assert_eq!(recent.after(13), Some(vec![]));
+        assert_eq!([10, 14].map(|revision| recent.after(revision)), [None, None]);
     }
 }

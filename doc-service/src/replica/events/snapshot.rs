@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::event::{Cells, EventPayload};
 use crate::replica::calls::commands::pointer;
+use crate::replica::view::session::mentions_function;
 use crate::store::export::{ExportError, WorkbookState};
 
 /// Objects with a longer JSON pointer are replaced whole, because every operation repeats its pointer.
@@ -25,6 +26,11 @@ pub(crate) enum Snapshot {
 }
 
 impl Snapshot {
+    /// Returns true if the values can change without a new revision.
+    pub(super) fn is_volatile(&self) -> bool {
+        matches!(self, Snapshot::Workbook(state) if mentions_function(&state.workbook, &["NOW", "TODAY", "RAND"]))
+    }
+
     pub(super) fn content(&self) -> Result<EventPayload, ExportError> {
         Ok(match self {
             Snapshot::Text { text, data } => {

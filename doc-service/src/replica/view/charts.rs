@@ -158,7 +158,7 @@ impl SentCharts {
                 }
                 Err(why) => {
                     self.sent.insert(id.to_owned(), 0);
-                    shown.problem = Some(why.code());
+                    shown.problem = Some(why.code().as_str());
                 }
             }
             charts.push(shown);

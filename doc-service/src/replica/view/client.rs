@@ -239,7 +239,7 @@ impl SheetClient {
 
     /// Reports why an action was rejected.
     pub(super) fn reject(&mut self, action: u64, why: &RequestError) {
-        self.notify(NoticeView { n: action, code: why.code(), words: why.to_string() });
+        self.notify(NoticeView { n: action, code: why.code().as_str(), words: why.to_string() });
     }
 
     /// Shows the user a notice about an action.

@@ -82,7 +82,7 @@ mod tests {
             layouts.invalidate();
             let mut followed = |text: &str| {
                 let mut command =
-                    Operation::Type { at: Position::default().into(), text: text.into() }.on_sheet("s0");
+                    Operation::Type { cell: Position::default().into(), text: text.into() }.on_sheet("s0");
                 layouts.rebase(&mut command, seen, document.workbook())?;
                 Ok(command.operation.formula().unwrap().clone())
             };

@@ -17,17 +17,18 @@
 //!
 //! # The protocol
 //!
-//! The endpoint is `/sheets/ID`. All messages are JSON objects in text frames. Rows, columns and sheets have
-//! stable ids that do not change when, for example, a row is inserted. A cell is written as `[row, column]`,
-//! where each element is an id, or a zero-based position if the web client does not have the id. A range is a
-//! list of two opposite corners, starting with the active cell.
+//! The endpoint is `/api/v1/documents/ID/view`. All messages are JSON objects in text frames. Rows, columns
+//! and sheets have stable ids that do not change when, for example, a row is inserted. A cell is written as
+//! `[row, column]`, where each element is an id, or a zero-based position if the web client does not have the
+//! id. A range is a list of two opposite corners, starting with the active cell.
 //!
 //! The query may include `token`, [`pulse=1`](shared::protocol::heartbeat), and the [`web_app`](pages) id.
 //!
 //! ## From the browser
 //!
-//! A message is an editor [`Command`](rustidocs_editor::Command) or a [`request::ViewRequest`], tagged by
-//! `do`. Both have TypeScript definitions in `web/src/sheet/protocol.ts`, which a test keeps up to date.
+//! A message is an editor [`Command`](rustidocs_editor::Command), a [`Gesture`](rustidocs_editor::Gesture) or
+//! a [`request::ViewRequest`], tagged by `do`. They have TypeScript definitions in
+//! `web/src/sheet/protocol.ts`, which a test keeps up to date.
 //!
 //! Each command has a sequence number `n`. The service replies with `done` and `saved`. A command containing
 //! a formula includes the `layout_id` that was displayed when the formula was written. If a command includes

@@ -1,11 +1,12 @@
 //! Messages received from a web client. See [`super`] for the protocol.
 
-use rustidocs_editor::{Command, CommandRejection, Index, RangeRef};
+use rustidocs_editor::{Command, CommandRejection, Gesture, Index, Operation, RangeRef};
 use rustidocs_sheet::EditError;
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::grid::selection::Direction;
 use serde::Deserialize;
+use shared::error_code::ErrorCode;
 
 /// A message with its sequence number.
 #[derive(Debug, Clone, PartialEq)]
@@ -99,10 +100,6 @@ pub enum TableQuery {
         #[cfg_attr(test, ts(optional))]
         last: Option<Index>,
     },
-    /// The message is a command.
-    #[serde(other)]
-    #[cfg_attr(test, ts(skip))]
-    Other,
 }
 
 /// Reason for rejecting a request. Nothing was changed.
@@ -110,7 +107,7 @@ pub enum TableQuery {
 pub enum RequestError {
     /// The editor rejected the command.
     #[error(transparent)]
-    Refused(#[from] CommandRejection),
+    Rejected(#[from] CommandRejection),
     /// Formula evaluation timed out.
     #[error("formulas are still being calculated: try again in a moment")]
     Computing,
@@ -119,7 +116,7 @@ pub enum RequestError {
     Full,
     /// The message is invalid. Contains the reason.
     #[error("invalid message: {0}")]
-    Bad(String),
+    Invalid(String),
 }
 
 impl SequencedRequest {
@@ -127,7 +124,7 @@ impl SequencedRequest {
     ///
     /// # Errors
     ///
-    /// Returns [`RequestError::Bad`] if the input is not valid JSON or is not a known message.
+    /// Returns [`RequestError::Invalid`] if the input is not valid JSON or is not a known message.
     pub fn parse(text: &str) -> Result<SequencedRequest, RequestError> {
         #[derive(Deserialize)]
         struct Envelope {
@@ -138,11 +135,12 @@ impl SequencedRequest {
             #[serde(flatten)]
             request: ViewRequest,
         }
-        let bad = |error: serde_json::Error| RequestError::Bad(error.to_string());
+        let bad = |error: serde_json::Error| RequestError::Invalid(error.to_string());
         let Envelope { n, layout_id, seen, request } = serde_json::from_str(text).map_err(bad)?;
         let request = match request {
-            ViewRequest::Other | ViewRequest::Table(TableQuery::Other) => {
-                BrowserRequest::Command(serde_json::from_str(text).map_err(bad)?)
+            ViewRequest::Other => {
+                let message = serde_json::from_str(text).map_err(bad)?;
+                BrowserRequest::Command(Command::from_app(&message).map_err(bad)?)
             }
             view => BrowserRequest::View(view),
         };
@@ -154,7 +152,7 @@ impl BrowserRequest {
     /// Returns the sheet to print, if this is a print command.
     pub(crate) fn printed_sheet(&self) -> Option<&str> {
         let BrowserRequest::Command(command) = self else { return None };
-        matches!(command.operation, rustidocs_editor::Operation::Print).then_some(&command.sheet)
+        matches!(command.operation, Operation::Gesture(Gesture::Print)).then_some(&command.sheet)
     }
 
     /// Returns true if the result depends on formula values.
@@ -168,18 +166,18 @@ impl BrowserRequest {
 
 impl RequestError {
     /// The error code, which the web client maps to its own message.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> ErrorCode {
         match self {
-            RequestError::Refused(refusal) => refusal.code(),
-            RequestError::Computing => "computing",
-            RequestError::Full => "full",
-            RequestError::Bad(_) => "bad",
+            RequestError::Rejected(rejection) => rejection.code(),
+            RequestError::Computing => ErrorCode::Calculating,
+            RequestError::Full => ErrorCode::DocumentFull,
+            RequestError::Invalid(_) => ErrorCode::Invalid,
         }
     }
 }
 
 impl From<EditError> for RequestError {
     fn from(error: EditError) -> RequestError {
-        RequestError::Refused(error.into())
+        RequestError::Rejected(error.into())
     }
 }

@@ -2,7 +2,7 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::filter::{Choices, FilterView};
-use rustidocs_editor::Command;
+use rustidocs_editor::SavedFilter;
 use rustidocs_sheet::{Condition, Sheet, Workbook};
 use serde::Serialize;
 
@@ -20,7 +20,7 @@ pub struct TableUpdate {
     /// The user's active filter, or `null`. Sent along with the row and column sizes.
     pub filter: Option<Option<FilterView>>,
     /// The commands that restore the user's personal filters, if they changed.
-    pub own_filters: Option<Vec<Command>>,
+    pub own_filters: Option<Vec<SavedFilter>>,
     /// The reply to `columns`.
     pub columns: Option<Columns>,
     /// The reply to `choices`.

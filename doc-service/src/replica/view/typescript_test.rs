@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rustidocs_editor::Command;
+use rustidocs_editor::{Command, Gesture};
 use ts_rs::{Config, TS, TypeVisitor};
 
 use super::request::ViewRequest;
@@ -35,6 +35,7 @@ fn strip_comments(declaration: &str) -> String {
 fn web_message_types_are_up_to_date() {
     let mut all = Declarations(Config::new().with_large_int("number"), BTreeMap::new());
     all.visit::<Command>();
+    all.visit::<Gesture>();
     all.visit::<ViewRequest>();
     all.visit::<ViewUpdate>();
     all.visit::<ActionProgress>();

@@ -71,7 +71,7 @@ impl Membership {
     /// Returns the reason to disconnect the client if the update is invalid.
     pub async fn send_in_chunks(&self, update: Bytes, is_answer: bool) -> Result<bool, CloseReason> {
         let chunks = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
-        for chunk in chunks.map_err(|panicked| CloseReason::Refused(panicked.to_string()))?? {
+        for chunk in chunks.map_err(|panicked| CloseReason::Rejected(panicked.to_string()))?? {
             if !self.request(chunk).await || ask(&self.room, RoomMessage::Reached).await.is_none() {
                 return Ok(false);
             }
@@ -114,7 +114,7 @@ impl RoomRegistry {
     /// # Errors
     ///
     /// Returns a [`CloseReason`] if the room limit is reached or the document does not open in time
-    /// ([`CloseReason::ClusterAway`]).
+    /// ([`CloseReason::ClusterUnavailable`]).
     pub async fn keep_open(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
         Ok(self.call(id, RoomMessage::Hold).await?.0)
     }
@@ -190,7 +190,7 @@ impl RoomRegistry {
                 Err(_) => break,
             }
         }
-        Err(CloseReason::ClusterAway("failed to open the document".into()))
+        Err(CloseReason::ClusterUnavailable("failed to open the document".into()))
     }
 
     async fn call_if_open<T>(

@@ -27,7 +27,7 @@ impl Room {
                 self.in_flight.register_save_waiter(from, StateVector::new(), reader.applied_edits(), now);
             }
         } else if !std::mem::replace(&mut reader.is_told, true) {
-            let why = CloseReason::ReadOnly.to_string();
+            let why = CloseReason::ReadOnly.message();
             self.participants.send(from, &[encode_message(&Message::PermissionDenied(&why))]);
         }
     }
@@ -108,7 +108,7 @@ impl Room {
             // All missing edits must fit in one reply.
             if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
                 let why = "too many clients are referenced by edits with missing dependencies";
-                self.participants.close(from, CloseReason::Refused(why.into()));
+                self.participants.close(from, CloseReason::Rejected(why.into()));
             }
             return;
         }
@@ -158,7 +158,7 @@ impl Room {
     }
 
     fn reject(&mut self, from: ParticipantId, bad: &UpdateValidationError, out: &mut Effects) {
-        self.participants.close(from, CloseReason::Refused(bad.to_string()));
+        self.participants.close(from, CloseReason::Rejected(bad.to_string()));
         out.broken |= self.document.is_broken();
     }
 

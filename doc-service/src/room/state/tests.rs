@@ -144,7 +144,9 @@ async fn read_only_client_is_warned_only_once() {
         room.handle_query(reader, RoomQuery::Echo(edit.clone()), now, &mut out);
         room.confirm_saved(room.in_flight.last_publication(), now);
     }
-    let told = encode_message(&Message::PermissionDenied("you do not have permission to edit this document"));
+    let told = encode_message(&Message::PermissionDenied(
+        "read_only: you do not have permission to edit this document",
+    ));
     assert_eq!(messages(&outbox).await.unwrap(), [told], "the edit should not be reported as saved");
     room.handle_query(reader, RoomQuery::Echo(Bytes::from_static(NOTHING)), now, &mut out);
     room.confirm_saved(room.in_flight.last_publication(), now);
@@ -169,7 +171,7 @@ async fn malicious_edit_is_rejected_before_reaching_other_clients() {
     let bad =
         ValidatedEdit { update: Bytes::from_static(&[255; 9]), saves: StateVector::new(), weight_behind: 0 };
     room.request(author, RoomRequest::Edit(bad), now, &mut out);
-    assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
+    assert!(matches!(messages(&mallory).await, Err(CloseReason::Rejected(_))));
     assert!(out.publish.len() <= 1 && !out.broken, "{out:?}");
     ana.push(&[Bytes::from_static(b"end")]);
     assert_eq!(messages(&ana).await.unwrap(), ["end"]);
@@ -391,7 +393,7 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let mut out = Effects::default();
     let edit = ValidatedEdit { update: misfit(3), saves: [(3, 1)].into_iter().collect(), weight_behind: 0 };
     room.request(author, RoomRequest::Edit(edit), now, &mut out);
-    assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
+    assert!(matches!(messages(&mallory).await, Err(CloseReason::Rejected(_))));
     assert_eq!(out, Effects::default(), "nothing should be published");
     room.on_channel_messages(&[channel_message(&misfit(4))], now, &mut Effects::default());
     let relayed = messages(&ana).await.unwrap();
@@ -421,7 +423,7 @@ async fn enforces_client_limit_and_document_size_limit() {
         room.request(author, request, now, &mut out);
         assert_eq!(out, Effects::default());
     }
-    assert!(matches!(messages(&ana).await, Err(CloseReason::TooBig(..))));
+    assert!(matches!(messages(&ana).await, Err(CloseReason::DocumentFull(_))));
     // The document is measured again at a snapshot and turns out to be smaller. One client has also left.
     room.size.record_measurement(Size::default(), Size::default(), now);
     room.leave(author, now, &mut Effects::default());

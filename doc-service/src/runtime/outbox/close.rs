@@ -3,7 +3,10 @@
 //! The service only closes a connection if it cannot continue correctly. Individual messages are rejected
 //! without closing the connection. y-websocket reconnects after every close code except 4400 to 4499, so the
 //! service uses that range if and only if reconnecting would not help. The last three digits of these codes
-//! correspond to an HTTP status.
+//! correspond to an HTTP status. The frame's reason is `code: message`, with an [`ErrorCode`].
+
+use rustidocs_runtime::client::ClientError;
+use shared::error_code::ErrorCode;
 
 /// Reason to close one client's connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -23,32 +26,38 @@ pub enum CloseReason {
     /// 1013: edits cannot be written to the log right now. The client keeps its edits and reconnects.
     /// Contains the cause.
     #[error("cannot save edits, try again later: {0}")]
-    ClusterAway(String),
-    /// 1013: a service limit was reached. The web app matches on the message prefix.
+    ClusterUnavailable(String),
+    /// 1013: another temporary failure. Contains the cause.
+    #[error("{1}")]
+    Unavailable(ErrorCode, String),
+    /// 1013: a service limit was reached.
     #[error("too many {0}, try again later")]
     Full(&'static str),
     /// 4400: the message is not a y-protocols message, or its update is malformed or malicious. Contains the
     /// reason.
     #[error("message rejected: {0}")]
-    Refused(String),
+    Rejected(String),
     /// 4401: the client's token is missing, invalid, or no longer accepted. Contains the reason.
-    #[error("{0}")]
-    NoRight(String),
+    #[error("{1}")]
+    Unauthorized(ErrorCode, String),
     /// 4403: the client is read-only.
     #[error("you do not have permission to edit this document")]
     ReadOnly,
     /// 4403: the request is outside the scope of the client's token. Contains the reason.
-    #[error("{0}")]
-    Elsewhere(String),
+    #[error("{1}")]
+    Forbidden(ErrorCode, String),
     /// 4404: the URL does not identify a document. Contains the reason.
-    #[error("{0}")]
-    BadAddress(String),
+    #[error("{1}")]
+    BadAddress(ErrorCode, String),
     /// 4410: the document was deleted.
     #[error("the document was deleted")]
     Deleted,
     /// 4413: the data exceeds this many bytes.
     #[error("{0} is too large: the limit is {limit}", limit = format_size(*.1))]
     TooBig(&'static str, usize),
+    /// 4413: the document would take more than this many bytes of memory.
+    #[error("the document in memory is too large: the limit is {}", format_size(*.0))]
+    DocumentFull(usize),
     /// 4402: the edit would exceed a budget. Contains the resource.
     #[error("the owner's {0} budget is used up: ask an administrator to raise it")]
     OverBudget(&'static str),
@@ -58,15 +67,15 @@ pub enum CloseReason {
     /// 4422: the document's data in the cluster is unreadable. Contains the reason.
     #[error("{0}")]
     Damaged(String),
+    /// 4422: the document cannot be loaded for another reason. Contains the cause.
+    #[error("{1}")]
+    Unloadable(ErrorCode, String),
 }
-
-/// Maximum close reason length, in bytes (RFC 6455: 125 including the code).
-const WORDS_BYTES_MAX: usize = 123;
 
 impl CloseReason {
     /// Returns the close reason for a document that must be reloaded.
     pub fn reloading() -> CloseReason {
-        CloseReason::ClusterAway("the document is being reloaded".into())
+        CloseReason::Unavailable(ErrorCode::Reloading, "the document is being reloaded".into())
     }
 
     /// Returns true if reconnecting would not help.
@@ -81,39 +90,61 @@ impl CloseReason {
             CloseReason::Idle
             | CloseReason::TooSlow
             | CloseReason::SlowMessage
-            | CloseReason::ClusterAway(_)
+            | CloseReason::ClusterUnavailable(_)
+            | CloseReason::Unavailable(..)
             | CloseReason::Full(_) => 1013,
-            CloseReason::Refused(_) => 4400,
-            CloseReason::NoRight(_) => 4401,
-            CloseReason::ReadOnly | CloseReason::Elsewhere(_) => 4403,
-            CloseReason::BadAddress(_) => 4404,
+            CloseReason::Rejected(_) => 4400,
+            CloseReason::Unauthorized(..) => 4401,
+            CloseReason::ReadOnly | CloseReason::Forbidden(..) => 4403,
+            CloseReason::BadAddress(..) => 4404,
             CloseReason::Deleted => 4410,
-            CloseReason::TooBig(..) => 4413,
+            CloseReason::TooBig(..) | CloseReason::DocumentFull(_) => 4413,
             CloseReason::OverBudget(_) => 4402,
             CloseReason::NotBinary => 4415,
-            CloseReason::Damaged(_) => 4422,
+            CloseReason::Damaged(_) | CloseReason::Unloadable(..) => 4422,
         }
     }
 
-    /// Returns the close frame's message, truncated to fit.
+    /// Returns the machine-readable cause.
+    pub fn error_code(&self) -> ErrorCode {
+        match self {
+            CloseReason::GoingAway => ErrorCode::ShuttingDown,
+            CloseReason::Idle | CloseReason::TooSlow | CloseReason::SlowMessage => ErrorCode::TooSlow,
+            CloseReason::ClusterUnavailable(_) => ErrorCode::ClusterUnavailable,
+            CloseReason::Full(_) => ErrorCode::AtCapacity,
+            CloseReason::Rejected(_) => ErrorCode::Rejected,
+            CloseReason::ReadOnly => ErrorCode::ReadOnly,
+            CloseReason::Deleted => ErrorCode::NoDocument,
+            CloseReason::TooBig(..) => ErrorCode::TooLarge,
+            CloseReason::DocumentFull(_) => ErrorCode::DocumentFull,
+            CloseReason::OverBudget(_) => ErrorCode::OverBudget,
+            CloseReason::NotBinary => ErrorCode::UnsupportedFormat,
+            CloseReason::Damaged(_) => ErrorCode::Corrupt,
+            CloseReason::Unavailable(code, _)
+            | CloseReason::Unauthorized(code, _)
+            | CloseReason::Forbidden(code, _)
+            | CloseReason::BadAddress(code, _)
+            | CloseReason::Unloadable(code, _) => code.clone(),
+        }
+    }
+
+    /// Returns the close frame's reason: the error code and the message, truncated to fit.
     pub fn message(&self) -> String {
-        let mut words = self.to_string();
-        words.truncate(words.floor_char_boundary(WORDS_BYTES_MAX));
-        words
+        self.error_code().close_reason(&self.to_string())
+    }
+}
+
+/// Returns the code that clients see when a request to the cluster fails.
+pub fn cluster_error_code(error: &ClientError) -> ErrorCode {
+    if error.is_corruption() {
+        ErrorCode::Corrupt
+    } else if error.is_out_of_memory() {
+        ErrorCode::ClusterFull
+    } else {
+        ErrorCode::ClusterUnavailable
     }
 }
 
 fn format_size(bytes: usize) -> String {
     if bytes < 1 << 20 { format!("{} KiB", bytes >> 10) } else { format!("{} MiB", bytes >> 20) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn close_reason_fits_in_a_close_frame_and_is_valid_utf8() {
-        let words = CloseReason::Refused("é".repeat(100)).message();
-        assert!(words.len() <= WORDS_BYTES_MAX && words.ends_with('é'));
-    }
 }

@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use shared::limits::OUTBOX_BYTES_MAX;
 use tokio::sync::Notify;
 
-pub use close::CloseReason;
+pub use close::{CloseReason, cluster_error_code};
 
 use pending_awareness::PendingAwareness;
 

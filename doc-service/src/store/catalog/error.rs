@@ -1,14 +1,17 @@
 //! Errors from document operations.
 
 use rustidocs_runtime::client::ClientError;
+use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
+
+use crate::runtime::outbox::cluster_error_code;
 
 /// Reasons why an operation on a document failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogError {
     /// The object store is unavailable. The cause is only logged, as it may contain addresses.
     #[error("the object store for version history and trash is unreachable: try again later")]
-    StoreAway,
+    StoreUnavailable,
     /// The document does not exist.
     #[error("document {0} not found")]
     Unknown(DocumentId),
@@ -17,13 +20,13 @@ pub enum CatalogError {
     Exists(DocumentId),
     /// The request is invalid. Contains the reason.
     #[error("{0}")]
-    Refused(String),
+    Invalid(String),
     /// The caller lacks a permission. Contains the reason.
-    #[error("{0}")]
-    Forbidden(String),
+    #[error("{1}")]
+    Forbidden(ErrorCode, String),
     /// The request conflicts with other documents or folders. Contains the reason.
-    #[error("{0}")]
-    Conflict(String),
+    #[error("{1}")]
+    Conflict(ErrorCode, String),
     /// The owner's budget for this resource, given in MiB, would be exceeded.
     #[error("this would exceed the owner's {0} budget of {1} MiB: ask an administrator to raise it")]
     OverBudget(&'static str, u32),
@@ -33,6 +36,9 @@ pub enum CatalogError {
     /// Too many concurrent document reads.
     #[error("the service is busy loading documents: try again in a moment")]
     Busy,
+    /// The formulas were not calculated in time.
+    #[error("formulas are still being calculated: try again in a moment")]
+    Calculating,
     /// The search index is not ready or has failed. See the message for details.
     #[error("{0}")]
     Search(String),
@@ -45,9 +51,27 @@ pub enum CatalogError {
 }
 
 impl CatalogError {
-    /// Creates a [`CatalogError::Refused`] from a reason.
+    /// Returns a machine-readable code for the reason.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            CatalogError::StoreUnavailable => ErrorCode::StoreUnavailable,
+            CatalogError::Unknown(_) => ErrorCode::NoDocument,
+            CatalogError::Exists(_) => ErrorCode::Exists,
+            CatalogError::Invalid(_) => ErrorCode::Invalid,
+            CatalogError::Forbidden(code, _) | CatalogError::Conflict(code, _) => code.clone(),
+            CatalogError::OverBudget(..) => ErrorCode::OverBudget,
+            CatalogError::Damaged(_) => ErrorCode::Corrupt,
+            CatalogError::Busy => ErrorCode::Busy,
+            CatalogError::Calculating => ErrorCode::Calculating,
+            CatalogError::Search(_) => ErrorCode::SearchUnavailable,
+            CatalogError::TooBig(_) => ErrorCode::InsufficientMemory,
+            CatalogError::Cluster(error) => cluster_error_code(error),
+        }
+    }
+
+    /// Creates a [`CatalogError::Invalid`] from a reason.
     pub fn rejected(why: impl ToString) -> CatalogError {
-        CatalogError::Refused(why.to_string())
+        CatalogError::Invalid(why.to_string())
     }
 
     /// Creates an error for corrupt data.

@@ -19,7 +19,7 @@ use rustidocs_files::Format;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
-use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
+use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId, QUARANTINED_FIELD, workspace_key};
 use shared::resp::Value;
 
@@ -101,7 +101,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// Returns [`CatalogError::Refused`] if the kind, id, title or workspace is invalid.
+    /// Returns [`CatalogError::Invalid`] if the kind, id, title or workspace is invalid.
     pub fn build_meta(new: NewDocument) -> Result<Meta, CatalogError> {
         let (kind, keep_deleted) = (new.kind.parse().map_err(CatalogError::rejected)?, new.keep_deleted);
         if keep_deleted && kind != DocumentKind::Text {
@@ -194,28 +194,11 @@ impl Catalog {
         }
     }
 
-    /// Lists a workspace's documents that match a search, most recently modified first.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`CatalogError::Refused`] if the workspace name is invalid, or [`CatalogError::Cluster`] if
-    /// the cluster request fails.
-    pub async fn list(
-        &self,
-        workspace_name: Option<String>,
-        search: &Search,
-        offset: usize,
-        limit: Option<usize>,
-    ) -> Result<Vec<Meta>, CatalogError> {
-        let workspace = validate_workspace(workspace_name)?;
-        Ok(self.documents.search(&workspace, search, offset, checked_limit(limit)?).await?)
-    }
-
     /// Renames a document.
     ///
     /// # Errors
     ///
-    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Refused`] if
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Invalid`] if
     /// the title is invalid, or [`CatalogError::Cluster`] if the cluster request fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         (meta.former_paths, meta.title) = (meta.paths_after_move(), validate_title(new_title)?);
@@ -280,16 +263,15 @@ impl Catalog {
         Ok(self.client.call(Command::new("SET").key(UPGRADED_KEY).arg("1").idempotent()).await.map(drop)?)
     }
 
-    /// Every metadata change gets a new timestamp, which is how other services detect it.
+    /// Changes metadata. This does not count as modifying the document.
     async fn set(&self, meta: Meta, fields: &[(&str, &str)]) -> Result<Meta, CatalogError> {
-        let modified = now_ms().max(meta.modified + 1);
-        if !self.documents.set(&meta.id, &[fields, &[("modified", &modified.to_string())]].concat()).await? {
+        if !fields.is_empty() && !self.documents.set(&meta.id, fields).await? {
             return Err(CatalogError::Unknown(meta.id));
         }
         self.notify(EventType::Changed, &meta).await;
-        self.mark_modified(&meta, modified).await?;
+        self.documents.record_metadata_change(&meta).await?;
         self.documents.notify(&meta.id, &meta.workspace);
-        Ok(Meta { modified, ..meta })
+        Ok(meta)
     }
 
     /// Deletes a document. The cluster keeps a tombstone for a while, so services that still have it open do
@@ -378,15 +360,15 @@ pub fn new_sharing_version() -> u64 {
 
 fn validate_title(title: String) -> Result<String, CatalogError> {
     if title.trim().is_empty() {
-        return Err(CatalogError::Refused("the title cannot be empty".into()));
+        return Err(CatalogError::Invalid("the title cannot be empty".into()));
     }
     if title.len() > DOCUMENT_TITLE_BYTES_MAX {
-        return Err(CatalogError::Refused(format!(
+        return Err(CatalogError::Invalid(format!(
             "the title must be at most {DOCUMENT_TITLE_BYTES_MAX} bytes"
         )));
     }
     if title.chars().any(char::is_control) {
-        return Err(CatalogError::Refused("the title cannot contain control characters".into()));
+        return Err(CatalogError::Invalid("the title cannot contain control characters".into()));
     }
     Ok(title)
 }
@@ -398,23 +380,11 @@ fn validate_title(title: String) -> Result<String, CatalogError> {
 /// Fails if the name is too long or contains control characters.
 pub fn normalize_folder(name: &str) -> Result<String, CatalogError> {
     if name.len() > FOLDER_BYTES_MAX || name.contains(char::is_control) {
-        return Err(CatalogError::Refused(format!(
+        return Err(CatalogError::Invalid(format!(
             "the folder name must be a single line of at most {FOLDER_BYTES_MAX} bytes"
         )));
     }
     Ok(rustidocs_document::catalog::normalize_folder(name))
-}
-
-/// Validates a list request's page size.
-///
-/// # Errors
-///
-/// Fails if the limit is too high.
-pub fn checked_limit(limit: Option<usize>) -> Result<usize, CatalogError> {
-    let why = || format!("limit must be at most {DOCUMENTS_LISTED_MAX}: use offset to fetch more");
-    Some(limit.unwrap_or(DOCUMENTS_LISTED_MAX))
-        .filter(|it| *it <= DOCUMENTS_LISTED_MAX)
-        .ok_or_else(|| CatalogError::Refused(why()))
 }
 
 /// Validates a workspace name. `None` means the default workspace.
@@ -429,7 +399,7 @@ pub fn validate_workspace(name: Option<String>) -> Result<String, CatalogError> 
         let bound = format!(
             "the workspace name must be 1 to {WORKSPACE_BYTES_MAX} bytes, with no braces or whitespace"
         );
-        return Err(CatalogError::Refused(bound));
+        return Err(CatalogError::Invalid(bound));
     }
     Ok(name)
 }

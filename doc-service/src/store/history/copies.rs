@@ -33,11 +33,11 @@ impl Copies {
         Copies { client, added_bytes: AtomicUsize::new(0) }
     }
 
-    /// Stores a copy of an object. Returns [`CatalogError::StoreAway`] if there are too many copies.
+    /// Stores a copy of an object. Returns [`CatalogError::StoreUnavailable`] if there are too many copies.
     pub(super) async fn add(&self, name: &str, packed: &Bytes) -> Result<(), CatalogError> {
         if self.added_bytes.fetch_add(packed.len(), Ordering::Relaxed) > OBJECT_COPIES_BYTES_MAX {
             tracing::warn!(name, "too many objects are waiting to reach the object store's disk");
-            return Err(CatalogError::StoreAway);
+            return Err(CatalogError::StoreUnavailable);
         }
         self.change(Command::new("HSET").key(KEY).arg(name).arg(packed)).await
     }

@@ -6,7 +6,7 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use rustidocs_runtime::client::Command;
+use rustidocs_runtime::client::{Address, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 
@@ -45,12 +45,11 @@ impl HistoryStore {
         let (map, mut refusal) = (self.client.slot_map(), None);
         let nodes: Vec<_> = map.nodes().collect();
         for node in nodes {
-            match self.client.call(Command::new("BGREWRITEAOF").on_node(node)).await {
-                Err(error) if !error.to_string().contains("appendonly is no") => {
-                    tracing::warn!(%node, %error, "failed to purge deleted documents from this node's files");
-                    refusal = Some(error);
-                }
-                _ => {}
+            if let Err(error) = self.client.call(Command::new("BGREWRITEAOF").on_node(node)).await
+                && !self.is_log_disabled(node).await
+            {
+                tracing::warn!(%node, %error, "failed to purge deleted documents from this node's files");
+                refusal = Some(error);
             }
         }
         refusal.map_or(Ok(()), Err)?;
@@ -58,5 +57,11 @@ impl HistoryStore {
             self.store.delete(&format!("{ERASE}/{name}")).await?;
         }
         Ok(())
+    }
+
+    /// Returns true if the node reports that it has no log, and thus no files to rewrite.
+    async fn is_log_disabled(&self, node: &Address) -> bool {
+        let info = self.client.call(Command::new("INFO").arg("persistence").on_node(node)).await;
+        info.is_ok_and(|info| info.as_str().unwrap_or_default().lines().any(|line| line == "aof_enabled:0"))
     }
 }

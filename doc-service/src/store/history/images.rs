@@ -5,7 +5,7 @@ use bytes::Bytes;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::Meta;
 use rustidocs_markdown::{DocumentImage, PICTURES_MAX, check_file, content_hash, file_names};
-use rustidocs_runtime::time::now_ms;
+use shared::error_code::ErrorCode;
 
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
@@ -33,7 +33,8 @@ impl HistoryStore {
         check_file(name, &bytes).map_err(CatalogError::rejected)?;
         let names = self.list_images(meta).await?;
         if names.len() >= PICTURES_MAX && !names.contains(&key(name)) {
-            return Err(CatalogError::rejected(format!("a document can have at most {PICTURES_MAX} files")));
+            let message = format!("a document can have at most {PICTURES_MAX} files");
+            return Err(CatalogError::Conflict(ErrorCode::TooManyFiles { limit: PICTURES_MAX }, message));
         }
         self.store.put(&object_name(meta, &key(name)), bytes).await?;
         self.count_images(meta).await
@@ -50,13 +51,9 @@ impl HistoryStore {
         }
         let objects = self.store.list_with_details(&history_dir(meta.id.as_str(), meta.created)).await?;
         let bytes: u64 = objects.iter().filter(|it| it.0.starts_with(PREFIX)).map(|it| it.1).sum();
-        // The new timestamp makes the indexes read the document again.
-        let (catalog, now) = (Catalog::new(self.client.clone()), now_ms().max(meta.modified + 1));
-        if catalog
-            .set(&meta.id, &[("image_bytes", &bytes.to_string()), ("modified", &now.to_string())])
-            .await?
-        {
-            catalog.upsert_listing(&meta.id, &meta.workspace, now).await?;
+        let catalog = Catalog::new(self.client.clone());
+        if catalog.set(&meta.id, &[("image_bytes", &bytes.to_string())]).await? {
+            catalog.record_metadata_change(meta).await?;
         }
         Ok(())
     }

@@ -272,7 +272,7 @@ impl Store {
             (true, Ok(_)) => tracing::info!("the object store is available again"),
             _ => {}
         }
-        done.map_err(|_| CatalogError::StoreAway)
+        done.map_err(|_| CatalogError::StoreUnavailable)
     }
 }
 

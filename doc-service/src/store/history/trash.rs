@@ -5,18 +5,20 @@
 //! been turned off. The trash therefore has its own clock, which follows the wall clock at a limited speed.
 
 use rustidocs_catalog::Catalog;
+use rustidocs_document::api::{Page, Stored};
 use rustidocs_document::catalog::{Meta, MetaLookup};
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_document::users::Author;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::CatchUp;
 use rustidocs_runtime::time::Duration;
-use shared::limits::{TRASH_CLOCK_SPEED_MAX, TRASH_DAYS, TRASH_LISTED_MAX};
+use shared::limits::{TRASH_CLOCK_SPEED_MAX, TRASH_DAYS};
 use shared::names::DocumentId;
 
 use super::upload::HistoryParts;
 use super::{HistoryStore, digest, history_dir};
 use crate::store::catalog::{CatalogError, delete_subdocuments};
+use crate::store::paging::{PageQuery, cut_page};
 
 /// The object store directory for trash entries.
 pub const FOLDER: &str = "trash";
@@ -50,7 +52,12 @@ pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, Cat
 }
 
 fn object_name(trashed: &TrashedDocument) -> String {
-    format!("{FOLDER}/{:016}-{}", trashed.deleted, digest(&trashed.id))
+    format!("{FOLDER}/{}", entry_name(trashed))
+}
+
+/// Returns the name of an entry in [`FOLDER`]. The names sort by deletion time.
+fn entry_name(trashed: &TrashedDocument) -> String {
+    format!("{:016}-{}", trashed.deleted, digest(&trashed.id))
 }
 
 impl HistoryStore {
@@ -88,8 +95,7 @@ impl HistoryStore {
             keep_deleted,
             version,
         };
-        let json = serde_json::to_vec(&trashed).map_err(CatalogError::corrupt)?;
-        self.store.put(&object_name(&trashed), json.into()).await
+        self.store.put(&object_name(&trashed), trashed.to_stored().to_string().into()).await
     }
 
     /// Lists the trashed documents that match `is_wanted`, most recently deleted first, optionally filtered
@@ -103,10 +109,37 @@ impl HistoryStore {
         id: Option<&DocumentId>,
         is_wanted: impl Fn(&TrashedDocument) -> bool,
     ) -> Result<Vec<TrashedDocument>, CatalogError> {
-        let (end, mut found) = (id.map(|id| digest(id.as_str())).unwrap_or_default(), Vec::new());
+        let end = id.map(|id| digest(id.as_str())).unwrap_or_default();
+        self.read_trash(|name| name.ends_with(&end), is_wanted, usize::MAX).await
+    }
+
+    /// Returns a page of the trashed documents that match `is_wanted`, most recently deleted first.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the limit or the cursor is invalid, or the cluster or the store is unavailable.
+    pub async fn trash_page(
+        &self,
+        page: &PageQuery,
+        is_wanted: impl Fn(&TrashedDocument) -> bool,
+    ) -> Result<Page<TrashedDocument>, CatalogError> {
+        let limit = page.limit()?;
+        let last: Option<String> = page.position(FOLDER)?;
+        let is_older = |name: &str| last.as_deref().is_none_or(|last| name < last);
+        let found = self.read_trash(is_older, is_wanted, limit + 1).await?;
+        Ok(cut_page(FOLDER, found, limit, |last, _| entry_name(last)))
+    }
+
+    async fn read_trash(
+        &self,
+        is_candidate: impl Fn(&str) -> bool,
+        is_wanted: impl Fn(&TrashedDocument) -> bool,
+        limit: usize,
+    ) -> Result<Vec<TrashedDocument>, CatalogError> {
+        let mut found = Vec::new();
         let mut names = self.store.list(FOLDER).await?;
-        while let Some(name) = names.pop().filter(|_| found.len() < TRASH_LISTED_MAX) {
-            if name.ends_with(&end)
+        while let Some(name) = names.pop().filter(|_| found.len() < limit) {
+            if is_candidate(&name)
                 && let Some(trashed) = self.read_trash_entry(&name).await?.filter(&is_wanted)
                 && !self.exists_in_cluster(&trashed).await?
             {

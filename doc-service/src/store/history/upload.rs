@@ -70,7 +70,7 @@ impl HistoryStore {
             };
             match done {
                 Ok(()) => {}
-                Err(CatalogError::StoreAway | CatalogError::Cluster(_)) => {
+                Err(CatalogError::StoreUnavailable | CatalogError::Cluster(_)) => {
                     next.inspect(|id| self.schedule_upload(id));
                     sleep(AGAIN_AFTER).await;
                 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::Meta;
-use rustidocs_document::history::schema::{Version, VersionReason};
+use rustidocs_document::history::schema::{HistoryEntry, HistoryReason};
 use rustidocs_document::update::parser::BlockKind;
 use rustidocs_document::update::{Update, UpdateBlock, UpdateLimits};
 use rustidocs_document::users::Author;
@@ -41,7 +41,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
     /// The reason for creating a version at this entry, if a version was requested.
-    pub version: Option<VersionReason>,
+    pub version: Option<HistoryReason>,
     /// The name of the requested version.
     pub label: Option<String>,
     /// The edits that were just reverted.
@@ -87,7 +87,7 @@ enum Impact {
     /// An edit that only sets a flag to this value. A spreadsheet sort or move sets the flag to `true` at the
     /// start and `false` at the end.
     Flag(bool),
-    Marker(VersionReason, Option<String>),
+    Marker(HistoryReason, Option<String>),
     /// The history starts here, or resumes after a gap.
     Start,
 }
@@ -104,7 +104,7 @@ impl Timeline<'_> {
         before: Option<LogId>,
         limit: usize,
         now_ms: u64,
-    ) -> Result<Vec<Version>, CatalogError> {
+    ) -> Result<Vec<HistoryEntry>, CatalogError> {
         let is_wanted = |position: LogId| before.is_none_or(|before| position < before);
         let (mut steps, starts, kind) = (BTreeMap::new(), self.segment_starts(), meta.kind);
         let mut parts = self.edits().rev().filter(|(from, _)| is_wanted(*from)).peekable();
@@ -124,7 +124,7 @@ impl Timeline<'_> {
                 starts.map(|id| (*id, EntrySummary { id: *id, author: None, impact: Impact::Start })),
             );
             let mut versions = select(steps.values(), now_ms);
-            versions.retain(|version| version.id.parse().is_ok_and(is_wanted));
+            versions.retain(|version| version.revision.parse().is_ok_and(is_wanted));
             // The oldest version may be missing authors unless everything was read.
             if versions.len() > limit || parts.peek().is_none() {
                 versions.iter_mut().for_each(|version| version.time = version.time.max(meta.created));
@@ -167,7 +167,7 @@ fn has_deletion_or_sort(block: &UpdateBlock<'_>) -> bool {
 }
 
 /// Selects the versions from sorted entries.
-fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec<Version> {
+fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec<HistoryEntry> {
     let mut found = VersionSelector::default();
     // Each author's last edit, and whether it is part of an ongoing sort.
     let mut lasts: BTreeMap<&Option<Author>, (&EntrySummary, bool)> = BTreeMap::new();
@@ -176,8 +176,8 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
         let (before, was_sorting) =
             last.map_or((&Impact::Small, false), |(last, sorts)| (&last.impact, *sorts));
         let is_sorting = match (&step.impact, before) {
-            (Impact::Marker(VersionReason::Named, name), _) => {
-                found.add(step.id, VersionReason::Named, name.clone());
+            (Impact::Marker(HistoryReason::Named, name), _) => {
+                found.add(step.id, HistoryReason::Named, name.clone());
                 continue;
             }
             (Impact::Marker(reason, _), _) => {
@@ -185,8 +185,8 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
                 continue;
             }
             (Impact::Start, _) => {
-                found.close(VersionReason::Time);
-                found.add(step.id, VersionReason::Start, None);
+                found.close(HistoryReason::Time);
+                found.add(step.id, HistoryReason::Start, None);
                 continue;
             }
             (Impact::Flag(false), _) => false,
@@ -201,30 +201,30 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
             _ => was_sorting,
         };
         if matches!(step.impact, Impact::Large { .. }) && !goes_on {
-            found.close(VersionReason::BeforeDeletion);
+            found.close(HistoryReason::BeforeDeletion);
         } else if !goes_on && found.last.is_some_and(|last| starts_new_version(last.ms, step.id.ms)) {
-            found.close(VersionReason::Time);
+            found.close(HistoryReason::Time);
         }
         found.record_edit(step);
         lasts.insert(&step.author, (step, is_sorting));
     }
     if found.last.is_some_and(|last| now_ms.saturating_sub(last.ms) >= PAUSE_MS) {
-        found.close(VersionReason::Time);
+        found.close(HistoryReason::Time);
     }
     prune_old_versions(found.versions, now_ms)
 }
 
 /// Prunes old unnamed versions, keeping only the last one of each day (UTC).
-fn prune_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
-    let mut kept: Vec<Version> = Vec::new();
+fn prune_old_versions(versions: Vec<HistoryEntry>, now_ms: u64) -> Vec<HistoryEntry> {
+    let mut kept: Vec<HistoryEntry> = Vec::new();
     for mut version in versions {
         let day = version.time / DAY_MS;
-        let is_replaced = |last: &mut Version| {
+        let is_replaced = |last: &mut HistoryEntry| {
             day + VERSIONS_THINNED_DAYS < now_ms / DAY_MS
                 && last.time / DAY_MS == day
-                && !matches!(last.reason, VersionReason::Named | VersionReason::Start)
+                && !matches!(last.reason, HistoryReason::Named | HistoryReason::Start)
         };
-        if let Some(Version { mut authors, .. }) = kept.pop_if(is_replaced) {
+        if let Some(HistoryEntry { mut authors, .. }) = kept.pop_if(is_replaced) {
             version.authors.retain(|author| !authors.contains(author));
             authors.append(&mut version.authors);
             authors.truncate(VERSION_AUTHORS_MAX);
@@ -241,7 +241,7 @@ fn starts_new_version(last_ms: u64, ms: u64) -> bool {
 
 #[derive(Default)]
 struct VersionSelector {
-    versions: Vec<Version>,
+    versions: Vec<HistoryEntry>,
     /// The latest edit since the previous version, and the authors of all edits since that version.
     last: Option<LogId>,
     authors: Vec<Author>,
@@ -256,15 +256,21 @@ impl VersionSelector {
     }
 
     /// Creates a version at the last edit, unless that edit already has a version.
-    fn close(&mut self, reason: VersionReason) {
+    fn close(&mut self, reason: HistoryReason) {
         if let Some(last) = self.last {
             self.add(last, reason, None);
         }
     }
 
-    fn add(&mut self, position: LogId, reason: VersionReason, name: Option<String>) {
+    fn add(&mut self, position: LogId, reason: HistoryReason, name: Option<String>) {
         let authors = std::mem::take(&mut self.authors);
-        self.versions.push(Version { id: position.to_string(), time: position.ms, reason, name, authors });
+        self.versions.push(HistoryEntry {
+            revision: position.to_string(),
+            time: position.ms,
+            reason,
+            name,
+            authors,
+        });
         self.last = None;
     }
 }
@@ -283,7 +289,7 @@ mod tests {
         kind: DocumentKind,
         entries: Vec<(u64, &str, Vec<u8>)>,
         now_ms: u64,
-    ) -> Vec<(u64, VersionReason, String)> {
+    ) -> Vec<(u64, HistoryReason, String)> {
         let step = |(at, (ms, name, update)): (usize, (u64, &str, Vec<u8>))| {
             let author = Bytes::from(format!(r#"{{"name":"{name}"}}"#));
             EntrySummary::from_entry(
@@ -309,25 +315,30 @@ mod tests {
             (4 + PAUSE_MS, "Guest", splice(101, "")),
         ];
         let mut wanted = vec![
-            (2, VersionReason::Time, "Ana Ben".into()),
-            (2 + PAUSE_MS, VersionReason::BeforeDeletion, "Ana".into()),
+            (2, HistoryReason::Time, "Ana Ben".into()),
+            (2 + PAUSE_MS, HistoryReason::BeforeDeletion, "Ana".into()),
         ];
         assert_eq!(versions(DocumentKind::Text, entries.clone(), 5 + PAUSE_MS), wanted);
-        wanted.push((4 + PAUSE_MS, VersionReason::Time, "Guest".into()));
+        wanted.push((4 + PAUSE_MS, HistoryReason::Time, "Guest".into()));
         assert_eq!(versions(DocumentKind::Text, entries, 4 + 2 * PAUSE_MS), wanted);
     }
 
     #[test]
     fn pruning_keeps_named_and_daily_versions() {
-        let version =
-            |(time, reason)| Version { id: String::new(), time, reason, name: None, authors: Vec::new() };
+        let version = |(time, reason)| HistoryEntry {
+            revision: String::new(),
+            time,
+            reason,
+            name: None,
+            authors: Vec::new(),
+        };
         let all = [
-            (1, VersionReason::Time),
-            (2, VersionReason::Named),
-            (3, VersionReason::BeforeDeletion),
-            (4, VersionReason::Time),
-            (DAY_MS, VersionReason::Time),
-            (DAY_MS + 1, VersionReason::Time),
+            (1, HistoryReason::Time),
+            (2, HistoryReason::Named),
+            (3, HistoryReason::BeforeDeletion),
+            (4, HistoryReason::Time),
+            (DAY_MS, HistoryReason::Time),
+            (DAY_MS + 1, HistoryReason::Time),
         ];
         let kept = prune_old_versions(all.map(version).into(), (VERSIONS_THINNED_DAYS + 1) * DAY_MS);
         assert_eq!(Vec::from_iter(kept.iter().map(|it| it.time)), [2, 4, DAY_MS, DAY_MS + 1]);

@@ -5,16 +5,18 @@
 use std::collections::BTreeSet;
 
 use rustidocs_document::DocumentKind;
+use rustidocs_document::api::Page;
 use rustidocs_document::catalog::paths::path_keys;
 use rustidocs_markdown::{find_parse_start, is_markdown, links, local_path, wiki_link};
 use rustidocs_runtime::task;
-use shared::limits::DOCUMENTS_LISTED_MAX;
+use shared::limits::PAGE_ITEMS_MAX;
 
 use super::tags::{Tag, for_paths};
 use super::{DocumentFinder, SearchCriteria, full_text};
 use crate::auth::Claims;
 use crate::auth::claims::TokenScope;
 use crate::store::catalog::{CatalogError, Meta, Search};
+use crate::store::paging::PageQuery;
 
 /// Maximum number of suggestions for a partly typed link.
 const SUGGESTIONS_MAX: usize = 8;
@@ -47,17 +49,17 @@ impl LinkFinder<'_> {
 
     /// Returns documents whose title matches the typed text.
     pub(crate) async fn suggest(&self, typed: &str) -> Found<Meta> {
-        let found = self.list(None, typed, SUGGESTIONS_MAX).await?.into_iter();
+        let found = self.list(None, typed, PageQuery::first(SUGGESTIONS_MAX)).await?.data.into_iter();
         Ok(found.filter(|it| it.id != self.document.id && Search::new(typed).matches(&it.title)).collect())
     }
 
-    /// Returns the documents that link to this one.
-    pub(crate) async fn backlinks(&self) -> Found<Meta> {
+    /// Returns a page of the documents that link to this one.
+    pub(crate) async fn backlinks(&self, page: PageQuery) -> Result<Page<Meta>, CatalogError> {
         let (mut namesakes, mut found) = (self.named(self.document.paths().collect()).await?, Vec::new());
         // A former title such as "Untitled document" can be common enough to fill the list.
         namesakes.extend(self.named(vec![path_keys(&self.document.title)]).await?);
         let tags = for_paths(self.document.paths(), |key| Tag::LinksTo(key));
-        let mut sources = self.list(Some(tags), "", DOCUMENTS_LISTED_MAX).await?;
+        let Page { data: mut sources, next_cursor } = self.list(Some(tags), "", page).await?;
         sources.retain(|it| {
             it.id != self.document.id && it.kind == DocumentKind::Text && is_markdown(&it.title)
         });
@@ -72,7 +74,7 @@ impl LinkFinder<'_> {
             };
             found.extend(task::spawn_blocking(verify).await.map_err(full_text::search_error)?);
         }
-        Ok(found)
+        Ok(Page { data: found, next_cursor })
     }
 
     /// Returns an unambiguous wiki link to each target. In a long list, the links use ids, which is faster.
@@ -88,16 +90,22 @@ impl LinkFinder<'_> {
     }
 
     async fn named(&self, paths: Vec<Vec<String>>) -> Found<Meta> {
-        self.list(Some(for_paths(paths, |key| Tag::Named(key))), "", DOCUMENTS_LISTED_MAX).await
+        let tags = for_paths(paths, |key| Tag::Named(key));
+        Ok(self.list(Some(tags), "", PageQuery::first(PAGE_ITEMS_MAX)).await?.data)
     }
 
-    async fn list(&self, tags: Option<Vec<String>>, search: &str, limit: usize) -> Found<Meta> {
+    async fn list(
+        &self,
+        tags: Option<Vec<String>>,
+        search: &str,
+        page: PageQuery,
+    ) -> Result<Page<Meta>, CatalogError> {
         if matches!(self.claims.scope, TokenScope::Document(_)) {
-            return Ok(vec![self.document.clone()]);
+            return page.select_by_key("document", vec![self.document.clone()], |meta| meta.id.to_string());
         }
         let workspace = self.document.workspace.clone();
-        let wanted = SearchCriteria { workspace, search: search.into(), tags, limit, ..Default::default() };
-        Ok(self.finder.list(self.claims, &wanted).await?.into_iter().map(|it| it.meta).collect())
+        let wanted = SearchCriteria { workspace, search: search.into(), tags, page, ..Default::default() };
+        Ok(self.finder.list(self.claims, &wanted).await?.map(|summary| summary.meta))
     }
 }
 

@@ -1,7 +1,8 @@
 //! Keeps an index in sync with a workspace's document list (`docs/decisions/search-index.md`).
 //!
-//! Every change updates the document's timestamp in the list, so only the entries since the last checkpoint
-//! are compared. Older entries are counted, and a difference is located by bisection.
+//! Every edit updates the document's timestamp in the list, so only the entries since the last checkpoint are
+//! compared. Older entries are counted, and a difference is located by bisection. Changes to metadata have a
+//! list of their own, because they must not reorder the documents.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,7 +18,7 @@ use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
 use rustidocs_runtime::{rng, task};
 use rustidocs_search::{Attributes, Entry, Error, SearchIndex};
 use sha1::{Digest, Sha1};
-use shared::names::{DocumentId, workspace_key};
+use shared::names::{DocumentId, metadata_changes_key, workspace_key};
 use shared::resp::Value;
 use tokio::sync::Mutex;
 
@@ -65,6 +66,10 @@ struct State {
     client: Client,
     /// The key of the document list.
     key: String,
+    /// The key of the list of metadata changes.
+    changes_key: String,
+    /// The recent entries of that list that the index already has.
+    known_changes: BTreeMap<String, u64>,
     directory: Option<PathBuf>,
     has_text: bool,
     index: Option<SearchIndex>,
@@ -84,6 +89,8 @@ impl Mirror {
         let state = State {
             client,
             key,
+            changes_key: metadata_changes_key(workspace),
+            known_changes: BTreeMap::new(),
             directory,
             has_text,
             index: None,
@@ -131,7 +138,7 @@ impl State {
         }
         self.verify_checkpoint(now).await?;
         let since = self.checkpoint_ms.min(now).saturating_sub(OVERLAP_MS);
-        let recent = self.compare(since..END_MS, true).await?;
+        let recent = self.compare(since..END_MS, true).await? + self.read_metadata_changes(since).await?;
         if self.compare(0..since, false).await? > 0 {
             // Meanwhile, an old document may have been modified before it was indexed.
             self.compare(since..END_MS, true).await?;
@@ -155,7 +162,20 @@ impl State {
         Ok(())
     }
 
+    /// Indexes the documents whose metadata has changed since this time. Returns how many there are.
+    async fn read_metadata_changes(&mut self, since: u64) -> Result<usize, CatalogError> {
+        let read = Command::new("ZRANGEBYSCORE").key(&self.changes_key).int(since as i64).arg("+inf");
+        let changes = self.listed(read.idempotent()).await?;
+        let new = changes.iter().filter(|(id, score)| self.known_changes.get(*id) != Some(*score));
+        let new = new.map(|(id, _)| id.clone()).collect();
+
+        self.refresh(new, &BTreeMap::new()).await?;
+        self.known_changes = changes;
+        Ok(self.known_changes.len())
+    }
+
     async fn open(&mut self) -> Result<(), CatalogError> {
+        self.known_changes.clear();
         // An index that opens but cannot be updated is probably on a full disk.
         let directory = self.directory.clone().filter(|_| self.opens == 0);
         self.opens += 1;
@@ -332,15 +352,9 @@ impl State {
         Ok(Catalog::new(self.client.clone()).find_existing(id.as_slice()).await?.pop())
     }
 
-    /// Reads ids and timestamps, which are pairs in RESP3 and a flat list in RESP2.
+    /// Reads ids and timestamps.
     async fn listed(&self, range: Command) -> Result<BTreeMap<String, u64>, ClientError> {
-        let reply = self.client.call(range.arg("WITHSCORES")).await?;
-        let items = reply.elements().unwrap_or_default().iter();
-        let flat: Vec<_> = items.flat_map(|it| it.elements().unwrap_or(std::slice::from_ref(it))).collect();
-        Ok(flat
-            .chunks(2)
-            .filter_map(|it| Some((it[0].as_str()?.to_owned(), parse_time(it.get(1)?)?)))
-            .collect())
+        Ok(parse_listing(&self.client.call(range.arg("WITHSCORES")).await?).into_iter().collect())
     }
 
     fn command(&self, name: &str) -> Command {
@@ -362,6 +376,28 @@ impl State {
         self.index = Some(index);
         Ok(result)
     }
+}
+
+/// Reads up to `count` ids and timestamps from a workspace's list, newest first, starting at a time.
+pub(super) async fn read_newest(
+    client: &Client,
+    workspace: &str,
+    start_ms: u64,
+    count: usize,
+) -> Result<Vec<(String, u64)>, ClientError> {
+    let range = Command::new("ZREVRANGEBYSCORE").key(workspace_key(workspace)).idempotent();
+    let range = range.arg(start_ms.min(END_MS - 1).to_string()).int(0).arg("WITHSCORES");
+    let range = range.arg("LIMIT").int(0).int(i64::try_from(count).unwrap_or(i64::MAX));
+    Ok(parse_listing(&client.call(range).await?))
+}
+
+/// Parses ids and timestamps, which are pairs in RESP3 and a flat list in RESP2.
+fn parse_listing(reply: &Value) -> Vec<(String, u64)> {
+    let items = reply.elements().unwrap_or_default().iter();
+    let flat: Vec<_> = items.flat_map(|it| it.elements().unwrap_or(std::slice::from_ref(it))).collect();
+    flat.chunks(2)
+        .filter_map(|pair| Some((pair[0].as_str()?.to_owned(), parse_time(pair.get(1)?)?)))
+        .collect()
 }
 
 /// Parses a score of the document list as Unix milliseconds.

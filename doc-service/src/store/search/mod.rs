@@ -5,11 +5,13 @@
 //!
 //! # Layout
 //!
+//! - `listing`: builds a page of the list.
 //! - `mirror`: keeps an index up to date. `tags`: what it filters by. `full_text`: text and excerpts.
 //! - [`marks`]: a user's starred and recent documents. `links`: links between documents.
 
 mod full_text;
 pub(crate) mod links;
+mod listing;
 pub mod marks;
 mod mirror;
 mod tags;
@@ -19,18 +21,16 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
-use marks::DocumentMark;
 use mirror::Mirror;
 pub use mirror::parse_time;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::catalog::{DocumentListView, DocumentSummary, is_in_folder};
+use rustidocs_document::catalog::{DocumentListView, is_in_folder};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
-use rustidocs_search::SearchIndex;
-use shared::limits::{DOCUMENTS_LISTED_MAX, SEARCH_BYTES_MAX, SEARCH_EXCERPTS_MAX, WORKSPACES_KEPT_MAX};
+use rustidocs_search::{Recency, SearchIndex};
+use shared::limits::{DOCUMENTS_LISTED_MAX, WORKSPACES_KEPT_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 pub use tags::Tag;
 use tokio::sync::Notify;
@@ -41,7 +41,7 @@ use crate::auth::folders::Folders;
 use crate::auth::scope::Pattern;
 use crate::auth::{AccessRole, Auth, Claims};
 use crate::store::catalog::{CatalogError, Meta};
-use crate::store::comments;
+use crate::store::paging::PageQuery;
 
 /// Maximum and minimum interval for writing the indexes to disk and erasing deleted documents from them.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(60);
@@ -75,10 +75,8 @@ pub struct SearchCriteria {
     pub tags: Option<Vec<String>>,
     /// Which subset of the user's documents to list.
     pub view: DocumentListView,
-    /// Number of documents to skip.
-    pub offset: usize,
-    /// Maximum number of results.
-    pub limit: usize,
+    /// The page to return.
+    pub page: PageQuery,
 }
 
 /// Lists have their own small index, so that they do not wait for text to be indexed or verified.
@@ -122,84 +120,6 @@ impl DocumentFinder {
     /// Starts erasing deleted documents from the index files now, instead of within a minute.
     pub fn erase_deleted(&self) {
         self.deleted.notify_one();
-    }
-
-    /// Lists the documents that a user can read: the most relevant first if there are search terms, and
-    /// otherwise the most recently modified.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the query is too long, the index is not ready in time, or a cluster request fails.
-    pub async fn list(
-        &self,
-        claims: &Claims,
-        wanted: &SearchCriteria,
-    ) -> Result<Vec<DocumentSummary>, CatalogError> {
-        let (catalog, query) = (Catalog::new(self.client.clone()), normalize(wanted.search.trim()));
-        if wanted.search.len() > SEARCH_BYTES_MAX {
-            return Err(CatalogError::Refused(format!(
-                "the search query must be at most {SEARCH_BYTES_MAX} bytes"
-            )));
-        }
-        let stars = DocumentMark::Star.list(&self.client, claims).await?;
-        let is_plain = wanted.folder.is_none() && wanted.tags.is_none() && query.is_empty();
-        let (mut count, mut has_more) = (wanted.offset.saturating_add(wanted.limit), false);
-        let (mut ids, mut skipped) = match wanted.view {
-            DocumentListView::All if is_plain && claims.scope == TokenScope::Everything => {
-                (catalog.ids(&wanted.workspace, wanted.offset, count.saturating_sub(1)).await?, wanted.offset)
-            }
-            DocumentListView::All | DocumentListView::Shared | DocumentListView::Templates => {
-                has_more = true;
-                (Vec::new(), 0)
-            }
-            DocumentListView::Starred | DocumentListView::Recent | DocumentListView::Comments => {
-                let mut ids = match (wanted.view, claims.author().id) {
-                    (DocumentListView::Starred, _) => stars.clone(),
-                    (DocumentListView::Comments, Some(person)) => {
-                        comments::documents_needing_attention(&self.client, &person).await?
-                    }
-                    (DocumentListView::Comments, None) => Vec::new(),
-                    _ => DocumentMark::Opened.list(&self.client, claims).await?,
-                };
-                if !query.is_empty() {
-                    let among = vec![ids.iter().map(|id| Tag::Id(id.as_str()).name()).collect()];
-                    ids = parse_ids(&self.candidates(claims, wanted, among, usize::MAX).await?);
-                }
-                (ids, 0)
-            }
-        };
-        let (stars, mut listed): (HashSet<_>, _) = (stars.into_iter().collect(), Vec::new());
-        let mut seen = HashSet::new();
-        while (has_more || !ids.is_empty()) && listed.len() < wanted.limit {
-            // More candidates are needed if some were rejected.
-            if ids.is_empty() {
-                let found = self.candidates(claims, wanted, Vec::new(), count).await?;
-                (ids, has_more, count) = (parse_ids(&found), found.len() == count, count.saturating_mul(4));
-                ids.retain(|id| seen.insert(id.clone()));
-            }
-            let missing = (wanted.offset - skipped).saturating_add(wanted.limit - listed.len());
-            let some: Vec<_> = ids.drain(..missing.min(DOCUMENTS_LISTED_MAX).min(ids.len())).collect();
-            let metas = catalog.find_existing(&some).await?;
-            let folder_ids = metas.iter().flat_map(|it| &it.shared_folders).collect();
-            let folders = self.folders(claims, folder_ids).await?;
-            for meta in metas {
-                let meta = self.auth.revocations.restrict(meta);
-                match wanted.role_if_listed(claims, &meta, &folders) {
-                    Some(_) if skipped < wanted.offset => skipped += 1,
-                    Some(role) => listed.push(DocumentSummary {
-                        role,
-                        starred: stars.contains(&meta.id),
-                        excerpt: None,
-                        meta,
-                    }),
-                    None => {}
-                }
-            }
-        }
-        let first =
-            listed.iter_mut().filter(|it| !query.is_empty() && !it.meta.damaged).take(SEARCH_EXCERPTS_MAX);
-        try_join_all(first.map(|it| full_text::add_excerpt(&self.client, it, &query))).await?;
-        Ok(listed)
     }
 
     /// Returns the documents in a workspace whose data cannot be read from the cluster.
@@ -260,13 +180,14 @@ impl DocumentFinder {
         Ok(self.auth.members.folders(ids).await?)
     }
 
-    async fn candidates(
+    async fn search_index(
         &self,
         claims: &Claims,
         wanted: &SearchCriteria,
         mut filter: Vec<Vec<String>>,
+        start: Recency,
         limit: usize,
-    ) -> Result<Vec<String>, CatalogError> {
+    ) -> Result<Vec<(Recency, String)>, CatalogError> {
         let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
         let needs_links = wanted.tags.iter().flatten().any(|it| it.starts_with(tags::LINKS_TO));
         let mut mirror = if query.is_empty() && !needs_links { &workspace.list } else { &workspace.text };
@@ -300,7 +221,7 @@ impl DocumentFinder {
             if !query.is_empty() {
                 index.commit()?;
             }
-            index.find(&filter, &query, limit)
+            index.find_from(&filter, &query, start, limit)
         };
         mirror.with_current(find).await
     }

@@ -20,6 +20,7 @@ use futures_util::future::join_all;
 use parking_lot::Mutex;
 use queue::DeliveryQueue;
 pub use queue::Subject;
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::Author;
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -119,12 +120,22 @@ pub struct CreateWebhookRequest {
 /// A webhook and its delivery status.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WebhookStatus {
+    /// The webhook, without its secret.
     #[serde(flatten)]
-    webhook: Webhook,
+    pub webhook: Webhook,
     /// Number of entries in the webhook's delivery queue.
     waiting: u64,
-    /// Time and reason of the last failed attempt.
-    last_failure: Option<String>,
+    /// The last failed attempt.
+    last_failure: Option<DeliveryFailure>,
+}
+
+/// A failed attempt to deliver a message.
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct DeliveryFailure {
+    /// When the attempt failed.
+    time: Timestamp,
+    /// Why it failed.
+    reason: String,
 }
 
 /// A document event.

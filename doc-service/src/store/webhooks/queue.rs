@@ -1,10 +1,9 @@
 //! A webhook's pending messages: a sorted set in the cluster, scored by next attempt time. A message is only
 //! removed once delivered or abandoned.
 
-use std::time::UNIX_EPOCH;
-
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::{Meta, MetaLookup};
 use rustidocs_document::users::Author;
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -16,7 +15,7 @@ use sha1::{Digest, Sha1};
 use shared::limits::{WEBHOOK_REQUESTS_MAX, WEBHOOK_WAITING_MAX};
 use shared::resp::Value;
 
-use super::EventType;
+use super::{DeliveryFailure, EventType};
 
 /// Debounce delay after the last save, in milliseconds. Saves are 3 s apart during typing.
 const QUIET_MS: u64 = 5_000;
@@ -90,7 +89,8 @@ impl Subject {
 
 impl Message {
     fn new(event: EventType, subject: &Subject, now_ms: u64) -> Message {
-        let body = json!({ "type": event, "timestamp": timestamp(now_ms), "data": subject }).to_string();
+        let body = json!({ "type": event, "timestamp": Timestamp::from_millis(now_ms), "data": subject })
+            .to_string();
         Message { id: format!("msg_{:016x}{:016x}", rng::random_u64(), rng::random_u64()), body, attempts: 0 }
     }
 
@@ -177,18 +177,19 @@ impl<'a> DeliveryQueue<'a> {
             pause_ms.map_or_else(|| self.remove(&member), |pause| self.put(&["XX"], now_ms + pause, &member)),
         ];
         if let Err(why) = &result {
-            let note =
-                Command::new("SET").key(self.failure_key()).arg(format!("{}: {why}", timestamp(now_ms)));
+            let note = Command::new("SET")
+                .key(self.failure_key())
+                .arg(format!("{}: {why}", Timestamp::from_millis(now_ms)));
             commands.push(note.arg("EX").int(KEPT_S));
         }
         self.write(commands).await.map(|_| result.is_err() && pause_ms.is_none())
     }
 
     /// Returns the number of entries, and the last failure.
-    pub(super) async fn status(&self) -> Result<(u64, Option<String>), ClientError> {
+    pub(super) async fn status(&self) -> Result<(u64, Option<DeliveryFailure>), ClientError> {
         let waiting = self.client.call(Command::new("ZCARD").key(&self.key).idempotent()).await?;
         let failure = self.client.call(Command::new("GET").key(self.failure_key()).idempotent()).await?;
-        Ok((waiting.as_int().unwrap_or(0).unsigned_abs(), failure.as_str().map(str::to_owned)))
+        Ok((waiting.as_int().unwrap_or(0).unsigned_abs(), failure.as_str().and_then(parse_failure)))
     }
 
     pub(super) async fn clear(&self) -> Result<(), ClientError> {
@@ -234,8 +235,10 @@ fn encode_member(member: &Member) -> Vec<u8> {
     serde_json::to_vec(member).unwrap_or_default()
 }
 
-fn timestamp(ms: u64) -> String {
-    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
+/// Parses a stored failure: `TIME: REASON`.
+fn parse_failure(stored: &str) -> Option<DeliveryFailure> {
+    let (time, reason) = stored.split_once(": ")?;
+    Some(DeliveryFailure { time: time.parse().ok()?, reason: reason.to_owned() })
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ export async function startService (...args) {
 export const client = (url, token) => async (request, body) => {
   const [method, path] = request.split(' ')
   const headers = { 'content-type': 'application/json', ...token && { authorization: `Bearer ${token}` } }
-  const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) })
+  const response = await fetch(`${url}/api/v1${path}`, { method, headers, body: JSON.stringify(body) })
   const text = await response.text()
   assert(response.ok, `${request}: ${text}`)
   return response.headers.get('content-type')?.includes('json') ? JSON.parse(text) : text

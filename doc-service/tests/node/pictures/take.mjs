@@ -125,7 +125,7 @@ const PICTURES = {
     simulator.kill()
     const map = await newPage([720, 780])
     await map.goto(await printed(python('board.py', url), /(?<=Map: ).*/))
-    await until('the spreadsheet exists', async () => (await fetch(`${url}/documents/flights`)).ok)
+    await until('the spreadsheet exists', async () => (await fetch(`${url}/api/v1/documents/flights`)).ok)
     const sheet = await openWeb({ name: 'Ana', url }, 'flights', [830, 780])
     await sheet.getByText('Boarding').first().waitFor()
     await sheet.locator('.grid-other').waitFor({ state: 'detached' })

@@ -31,9 +31,9 @@ async function createDocuments (admin, { ana, ben, mei }) {
   const create = async (owner, id, title, content, folder) => {
     const isText = typeof content === 'string'
     await admin('POST /documents', { kind: isText ? 'text' : 'sheet', id, title, folder })
-    await owner.api(`POST /documents/${id}/edits`, isText ? [{ do: 'append', text: content }] : content)
+    await owner.api(`POST /documents/${id}/commands`, { commands: isText ? [{ do: 'append', text: content }] : content })
     const people = Object.fromEntries([ana, ben, mei].filter(user => user !== owner).map(user => [user.id, 'write']))
-    await admin(`PUT /sharing/${id}`, { owner: owner.id, workspace: null, people })
+    await admin(`PUT /documents/${id}/sharing`, { owner: owner.id, workspace: null, people })
   }
   await create(mei, 'handbook', 'Team handbook', '# Team handbook\n\nEveryone has a yearly **training budget**.', 'People')
   await create(ben, 'beta', 'Beta customers', [{ do: 'append_rows', values: [['Customer', 'Seats']] }], 'Marketing')
@@ -42,16 +42,16 @@ async function createDocuments (admin, { ana, ben, mei }) {
   await create(ben, 'budget', 'Sample budget', JSON.parse(sample('budget.json')))
   const { charts: [{ address }] } = await ben.api('GET /documents/budget/charts')
   const withChart = text => text.replace('CHART_ID', address.split('/').at(-1))
-  await ben.api('POST /documents/budget/edits', JSON.parse(withChart(sample('chart.json'))))
+  await ben.api('POST /documents/budget/commands', { commands: JSON.parse(withChart(sample('chart.json'))) })
   await create(ana, 'notes', 'Welcome', withChart(sample('welcome.md')))
 
   const plan = withChart(readFileSync(new URL('plan.md', import.meta.url), 'utf8'))
   const [date, task] = ['April 14', '- [ ] Invite the press\n']
   await create(ana, 'plan', 'Spring launch plan', plan.replace(date, 'March 30').replace(task, ''))
-  await ana.api('POST /documents/plan/versions', { name: 'First draft' })
-  await ben.api('POST /documents/plan/edits', [{ do: 'replace', find: 'March 30', with: date }])
-  await mei.api('POST /documents/plan/edits', [{ do: 'insert', after: 'product video\n', text: task }])
+  await ana.api('POST /documents/plan/revisions', { name: 'First draft' })
+  await ben.api('POST /documents/plan/commands', { commands: [{ do: 'replace', find: 'March 30', with: date }] })
+  await mei.api('POST /documents/plan/commands', { commands: [{ do: 'insert', after: 'product video\n', text: task }] })
   const { thread } = await mei.api('POST /documents/plan/comments', { do: 'add', find: '$900 over budget', text: 'Can we cover this from Ads?' })
   await ana.api('POST /documents/plan/comments', { do: 'reply', thread: thread.id, text: 'Yes, there’s $6,500 left.' })
-  await ana.api('PUT /stars/plan')
+  await ana.api('PUT /documents/plan/star')
 }

@@ -35,7 +35,7 @@ async fn write_is_merged_from_the_revision_that_it_names() {
     let conflicts = json!([{ "line": 1, "base": "100", "current": "250", "written": "175" }]);
     assert_eq!((rejected.status, &rejected.json()["conflicts"]), (409, &conflicts));
 
-    let seen = read(&stage.service, "plan?format=text");
+    let seen = read(&stage.service, "plan/content?as=text");
     assert_eq!(seen.body, "250 euros\ntea\ncake\n");
     assert_eq!(put_text(&here, Some(&seen), "250 pounds\ntea\ncake\n").json(), json!({}));
     let merged = put_text(&there, Some(&seen), "250 euros\ntea\n");
@@ -58,9 +58,9 @@ async fn write_without_a_base_replaces_the_text_and_keeps_a_version() {
     ana.wait_for_echo().await;
     put_text(&stage.address(), None, "We meet on Friday.\n");
     ana.wait_for_text("We meet on Friday.\n").await;
-    let versions = read(&stage.service, "plan/versions").json();
-    let ids = versions["versions"].as_array().unwrap().iter().map(|it| it["id"].as_str().unwrap());
-    let texts: Vec<_> = ids.map(|id| read(&stage.service, &format!("plan/versions/{id}")).body).collect();
+    let versions = read(&stage.service, "plan/revisions").json();
+    let ids = versions["data"].as_array().unwrap().iter().map(|it| it["revision"].as_str().unwrap());
+    let texts: Vec<_> = ids.map(|id| read(&stage.service, &format!("plan/revisions/{id}")).body).collect();
     assert!(texts.iter().any(|text| text == "We meet on Monday.\nBring cake."), "{texts:?}");
 }
 
@@ -79,7 +79,7 @@ async fn slow_clients_and_typing_users_never_invent_or_lose_a_word() {
     let (mut reads, mut statuses) = (Vec::new(), BTreeSet::new());
     let mut words = (2_000..).step_by(37).map(|number| number.to_string());
     for _ in 0..15 {
-        let path = ["/documents/plan/content", "/documents/plan?format=text"][pick(2)];
+        let path = ["/documents/plan/content", "/documents/plan/content?as=text"][pick(2)];
         reads.push(std::sync::Arc::new(send(&addresses[pick(2)], "GET", path, &[], None)));
         let (user, at, word) = (&mut users[pick(2)], 5 * pick(10), words.next().unwrap());
         user.wait_for_text(&expected).await;

@@ -19,7 +19,7 @@ struct Watcher(WebSocketStream<TcpStream>);
 
 impl Watcher {
     async fn open(service: &Service, user: &TestUser, query: &str) -> Watcher {
-        let request = format!("ws://{}/changes?token={}&{query}", service.address(), user.token);
+        let request = format!("ws://{}/api/v1/changes?token={}&{query}", service.address(), user.token);
         Watcher(client_async(request, TcpStream::connect(&service.address()).await.unwrap()).await.unwrap().0)
     }
 
@@ -75,6 +75,6 @@ async fn guests_can_watch_only_the_shared_document() {
     }
     let mut watcher = Watcher::open(&stage.service, &guest, &format!("content={shared}")).await;
     assert_eq!(watcher.next().await, "changed");
-    admin.request(&format!("DELETE /links/{shared}?link={}", guest.id), Value::Null);
+    admin.request(&format!("DELETE /documents/{shared}/links/{}", guest.id), Value::Null);
     assert_eq!(watcher.next().await, "4401");
 }

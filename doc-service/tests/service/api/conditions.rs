@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::Cluster;
 use serde_json::json;
 
 use super::events::create;
-use super::{etag, read, write};
+use super::{append_row, etag, read, write};
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::{request, send_text};
 use crate::support::team::new_object_store;
@@ -15,16 +15,18 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
     let objects = new_object_store(cluster.dir().path());
     let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
-    let append = || write(&stage.service, "shop/rows", &[], json!({ "values": [["tea"]] }));
+    let append = || append_row(&stage.service, "shop", &[], json!(["tea"]));
     let (stale, _) = (append(), append());
     let (api, mut honoring) = (request(&stage.service, "GET", "/openapi.json", None).json(), 0);
     for (template, operations) in api["paths"].as_object().unwrap() {
-        let path = template.replace("{id}", "shop").replace("{range}", "A1").replace("{version}", "current");
-        let path = path.replace("tables/{name}", "tables/Sheet2").replace(['{', '}'], "");
+        let path = template.replace("{id}", "shop").replace("{range}", "A1").replace("{revision}", "current");
+        let path = path.replace("tables/{table}", "tables/Sheet2").replace(['{', '}'], "");
         let (media_type, body) = match path.rsplit('/').next().unwrap() {
             "content" => ("text/csv", "1,2"),
-            "edits" => ("application/json", r#"[{"do":"clear","range":"A:A"}]"#),
-            "revert" => ("application/json", r#"{"author":{"name":"API client"},"since":0}"#),
+            "commands" => ("application/json", r#"{"commands":[{"do":"clear","range":"A:A"}]}"#),
+            "revert" => {
+                ("application/json", r#"{"author":{"name":"API client"},"since":"1970-01-01T00:00:00Z"}"#)
+            }
             _ => ("application/json", r#"{"values":[[1]]}"#),
         };
         for (method, operation) in operations.as_object().unwrap() {
@@ -32,8 +34,13 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
             if path.ends_with("/records") {
                 let list =
                     json!({ "do": "set_values", "sheet": "Sheet2", "range": "A1", "values": [["a"], [1]] });
-                write(&stage.service, "shop/edits", &[], json!([{ "do": "add_sheet" }, list]));
-                let id = read(&stage.service, "shop/tables/Sheet2/records").json()["records"][0]["id"].take();
+                write(
+                    &stage.service,
+                    "shop/commands",
+                    &[],
+                    json!({ "commands": [{ "do": "add_sheet" }, list] }),
+                );
+                let id = read(&stage.service, "shop/tables/Sheet2/records").json()["data"][0]["id"].take();
                 path.extend((method == "delete").then(|| format!("?ids={}", id.as_str().unwrap())));
                 let record = json!({ "id": (method == "patch").then_some(id), "fields": { "a": method } });
                 body =
@@ -66,7 +73,7 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
             }
         }
     }
-    assert_eq!(honoring, 10);
+    assert_eq!(honoring, 9);
     let statuses = [etag(&append()), etag(&stale)].map(|tag| {
         send_text(&stage.address(), ("GET", "/documents/shop/content"), &[("If-None-Match", tag)], "").status
     });

@@ -8,7 +8,7 @@ use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::{Ws, append_text, new_doc};
 
 /// Publishes a request on one node and returns the reply that arrives on another.
-fn send_request(
+pub(super) fn send_request(
     publisher: &mut BlockingConnection,
     listener: &mut BlockingConnection,
     request: &Value,
@@ -43,7 +43,7 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
     assert_eq!((&created["ok"]["id"], &created["ok"]["kind"]), (&json!("plan"), &json!("text")));
     let again =
         ask(json!({ "id": "2", "op": "create", "kind": "text", "document": "plan", "reply": "answers" }));
-    assert!(again["error"].as_str().unwrap().contains("plan"), "{again}");
+    assert!(again["error"]["detail"].as_str().unwrap().contains("plan"), "{again}");
 
     // After `open`, messages on the channel are saved, although there is no WebSocket client.
     let opened = ask(json!({ "id": "3", "op": "open", "document": "plan", "reply": "answers" }));
@@ -61,7 +61,7 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
         ask(json!({ "id": "4", "op": "rename", "document": "plan", "title": "Plans", "reply": "answers" }));
     assert_eq!(renamed["ok"]["title"], "Plans");
     let listed = ask(json!({ "id": "5", "op": "list", "reply": "answers" }));
-    assert_eq!(listed["ok"]["documents"][0]["title"], "Plans");
+    assert_eq!(listed["ok"]["data"][0]["title"], "Plans");
     let info = ask(json!({ "id": "6", "op": "info", "document": "plan", "reply": "answers" }));
     assert_eq!(info["ok"]["title"], "Plans");
 
@@ -70,9 +70,9 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
     assert_eq!(deleted["ok"]["id"], "plan");
     assert_eq!(ana.wait_closed().await.code, 4410);
     let gone = ask(json!({ "id": "8", "op": "info", "document": "plan", "reply": "answers" }));
-    assert!(gone["error"].as_str().unwrap().contains("not found"), "{gone}");
+    assert!(gone["error"]["detail"].as_str().unwrap().contains("not found"), "{gone}");
     let strange = ask(json!({ "id": "9", "op": "explode", "reply": "answers" }));
-    assert!(strange["error"].as_str().unwrap().contains("explode"), "{strange}");
+    assert!(strange["error"]["detail"].as_str().unwrap().contains("explode"), "{strange}");
 }
 
 #[test]
@@ -105,23 +105,24 @@ fn resp_only_client_can_append_a_row_and_read_the_total() {
     let mut ask = |request: Value| send_request(&mut publisher, &mut listener, &request);
     ask(json!({ "id": "1", "op": "create", "kind": "sheet", "document": "shop" }));
     let commands = json!([{ "do": "append_rows", "values": [[3, "=SUM(A:A)"], [4]] }]);
-    let edited = ask(json!({ "id": "2", "op": "edit", "document": "shop", "commands": commands }));
+    let edited = ask(json!({ "id": "2", "op": "commands", "document": "shop", "commands": commands }));
     assert_eq!(edited["ok"]["results"][0]["ids"].as_array().unwrap().len(), 2);
     let read = ask(json!({ "id": "3", "op": "values", "document": "shop", "range": "B1" }));
     assert_eq!((&read["ok"]["values"], &read["ok"]["revision"]), (&json!([[7]]), &edited["ok"]["revision"]));
-    let stale = json!({ "id": "4", "op": "edit", "document": "shop", "commands": commands, "if_match": "0" });
-    assert!(ask(stale)["error"].as_str().unwrap().contains("has changed"));
+    let stale =
+        json!({ "id": "4", "op": "commands", "document": "shop", "commands": commands, "if_match": "0" });
+    assert!(ask(stale)["error"]["detail"].as_str().unwrap().contains("has changed"));
     let commands = json!([
         { "do": "set_values", "range": "D1", "values": [["item", "price"], ["tea", 3]] },
         { "do": "add_records", "table": "D1", "records": [{ "fields": { "item": "jam" } }] },
     ]);
-    let added = ask(json!({ "id": "5", "op": "edit", "document": "shop", "commands": commands }));
+    let added = ask(json!({ "id": "5", "op": "commands", "document": "shop", "commands": commands }));
     let page = ask(
         json!({ "id": "6", "op": "records", "document": "shop", "table": "D1", "filter": { "price": null } }),
     );
     let id = &added["ok"]["results"][1]["ids"][0];
     assert_eq!(
-        page["ok"]["records"],
+        page["ok"]["data"],
         json!([{ "id": id, "row": 3, "fields": { "item": "jam", "price": null } }])
     );
 }

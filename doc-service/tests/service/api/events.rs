@@ -16,7 +16,7 @@ use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::{request, send};
 use crate::support::lines::ProcessLines;
 use crate::support::resp::wait_for_snapshot;
-use crate::support::tokens::{token, write_keys};
+use crate::support::tokens::{seconds_from_now, token, unix_seconds, write_keys};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
@@ -26,7 +26,7 @@ pub(super) struct Events(ProcessLines);
 impl Events {
     pub(super) fn open(service: &Service, path: &str, after: &Value) -> Events {
         let (address, header) = (
-            format!("http://{}/documents/{path}", service.address()),
+            format!("http://{}/api/v1/documents/{path}", service.address()),
             format!("Last-Event-ID: {}", after.as_str().unwrap_or("")),
         );
         Events(ProcessLines::spawn(
@@ -35,7 +35,7 @@ impl Events {
         ))
     }
 
-    /// Returns the next event along with its id.
+    /// Returns the next event along with its revision.
     pub(super) fn next(&mut self) -> (Value, Value) {
         let mut id = Value::Null;
         loop {
@@ -43,7 +43,7 @@ impl Events {
                 Some(("id", named)) => id = named.into(),
                 Some(("data", json)) => {
                     let mut event: Value = serde_json::from_str(json).unwrap();
-                    assert_eq!(event.as_object_mut().unwrap().remove("id").unwrap_or_default(), id);
+                    assert_eq!(event.as_object_mut().unwrap().remove("revision").unwrap_or_default(), id);
                     return (event, id);
                 }
                 _ => {}
@@ -69,8 +69,8 @@ async fn text_events_are_delivered_across_instances() {
     };
     let anas = token(json!({ "document": "notes", "role": "write", "name": "Ana", "sub": "ana" }));
     ask("POST", "/documents", json!({ "kind": "text", "id": "notes" }));
-    ask("POST", "/documents/notes/edits", json!([{ "do": "append", "text": "🙂 tea" }]));
-    let link = ask("POST", "/links/notes", json!({ "role": "write" })).json();
+    ask("POST", "/documents/notes/commands", json!({ "commands": [{ "do": "append", "text": "🙂 tea" }] }));
+    let link = ask("POST", "/documents/notes/links", json!({ "role": "write" })).json();
     let path = format!("notes/events?token={}", link["address"].as_str().unwrap().split_once('#').unwrap().1);
     let content = |text| json!({ "type": "content", "author": null, "text": text });
     let by_ana =
@@ -90,13 +90,13 @@ async fn text_events_are_delivered_across_instances() {
     assert_eq!(
         Events::open(&stage.service, &path, &last).next().0,
         content("tea!"),
-        "an ID from another service should return the full content"
+        "a revision that the service has not streamed should return the full content"
     );
     let reader = format!("notes/events?token={}", token(json!({ "document": "notes", "role": "read" })));
     let resumed = Events::open(&other, &reader, &last).next().0;
     assert_eq!(resumed, content("tea!"), "past events can contain deleted text");
 
-    ask("DELETE", &format!("/links/notes?link={}", link["id"].as_str().unwrap()), json!({}));
+    ask("DELETE", &format!("/documents/notes/links/{}", link["id"].as_str().unwrap()), json!({}));
     assert_eq!(events.next().0["status"], 401);
     let mut events = Events::open(&other, &format!("notes/events?token={anas}"), &Value::Null);
     events.next();
@@ -104,7 +104,7 @@ async fn text_events_are_delivered_across_instances() {
     assert_eq!(events.next().0["code"], "no_document");
 }
 
-async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
+pub(super) async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
     loop {
         if let Message::Text(json) = timeout(wait::TIMEOUT, socket.next()).await.unwrap().unwrap().unwrap() {
             return serde_json::from_str(&json).unwrap();
@@ -118,24 +118,24 @@ async fn plain_websocket_client_sends_commands_and_receives_computed_values() {
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     let stream = TcpStream::connect(&stage.address()).await.unwrap();
     let (mut socket, _) =
-        client_async(format!("ws://{}/documents/shop/events", stage.address()), stream).await.unwrap();
+        client_async(format!("ws://{}/api/v1/documents/shop/events", stage.address()), stream).await.unwrap();
     assert_eq!(receive(&mut socket).await["cells"], json!({ "Sheet1": {} }));
 
     let commands = json!([{ "do": "append_rows", "values": [[3, "=A1*2"]] }]);
-    socket.send(json!({ "request": 7, "commands": commands }).to_string().into()).await.unwrap();
+    socket.send(json!({ "id": 7, "commands": commands }).to_string().into()).await.unwrap();
     let mut both = [receive(&mut socket).await, receive(&mut socket).await];
-    both.sort_by_key(|message| message["type"].to_string());
-    assert_eq!((&both[0]["request"], both[0]["results"][0]["ids"][0].is_string()), (&json!(7), true));
+    both.sort_by_key(|message| message["type"] != "result");
+    assert_eq!((&both[0]["id"], both[0]["results"][0]["ids"][0].is_string()), (&json!(7), true));
     assert_eq!(
         (&both[1]["author"]["name"], &both[1]["cells"]["Sheet1"]),
         (&json!("API client"), &json!({ "A1": 3, "B1": 6 }))
     );
     socket
-        .send(json!({ "request": 8, "commands": [{ "do": "type", "at": "A1" }] }).to_string().into())
+        .send(json!({ "id": 8, "commands": [{ "do": "type", "cell": "A1" }] }).to_string().into())
         .await
         .unwrap();
     let refusal = receive(&mut socket).await;
-    assert_eq!((&refusal["request"], &refusal["pointer"]), (&json!(8), &json!("/commands/0/text")));
+    assert_eq!((&refusal["id"], &refusal["pointer"]), (&json!(8), &json!("/commands/0/text")));
 
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     ana.type_into("A1", "5").await;
@@ -159,7 +159,7 @@ fn webhook_is_signed_and_retried_after_service_crash() {
     create(&stage.service, json!({ "kind": "text", "id": "notes" }));
     for text in ["a", "ab", "abc"] {
         let edit = json!([{ "do": "append", "text": text[text.len() - 1..] }]);
-        request(&stage.service, "POST", "/documents/notes/edits", Some(edit));
+        request(&stage.service, "POST", "/documents/notes/commands", Some(json!({ "commands": edit })));
         wait_for_snapshot(&stage.cluster, "notes", text);
     }
     let listed = wait::until_some("an attempt has failed", || {
@@ -167,6 +167,8 @@ fn webhook_is_signed_and_retried_after_service_crash() {
         listed.contains("503 Service Unavailable").then_some(listed)
     });
     assert!(!listed.contains("whsec_"), "{listed}");
+    let failure = &serde_json::from_str::<Value>(&listed).unwrap()["data"][0]["last_failure"];
+    assert!(unix_seconds(&failure["time"]) <= seconds_from_now(0), "{failure}");
     stage.service.kill();
     receiver.call("answer", json!({ "status": 204 }));
     stage.service.start();
@@ -204,14 +206,11 @@ fn another_service_announces_an_edit_whose_service_crashed() {
             json!({ "do": "add", "find": "tea", "text": "?", "name": "Ana" }),
         );
     }
-    post("/documents/notes/edits", json!([{ "do": "append", "text": " quince" }]));
+    post("/documents/notes/commands", json!({ "commands": [{ "do": "append", "text": " quince" }] }));
     stage.service.kill();
     let other = start_service_on(&stage.cluster, &["--save-every", "50ms"]);
     wait_for_snapshot(&stage.cluster, "notes", "tea quince");
-    assert_eq!(
-        request(&other, "GET", "/documents?search=quince", None).json()["documents"][0]["id"],
-        "notes"
-    );
+    assert_eq!(request(&other, "GET", "/documents?search=quince", None).json()["data"][0]["id"], "notes");
     let received = wait::until_some("both events have arrived", || {
         let attempts = receiver.call("attempts", json!({}));
         let summary =

@@ -28,24 +28,24 @@ async fn document_crud_works(stage: ServiceFixture) {
     ana.type_text("now").await;
     ana.wait_for_echo().await;
     // This reads the open document, so the response has the current text, not the saved one.
-    let read = request(service, "GET", &format!("/documents/{id}?format=text"), None);
+    let read = request(service, "GET", &format!("/documents/{id}/content?as=text"), None);
     assert_eq!((read.status, read.body.as_str()), (200, "now"));
-    let all = request(service, "GET", &format!("/documents/{id}"), None).json();
+    let all = request(service, "GET", &format!("/documents/{id}/content?as=raw"), None).json();
     assert_eq!((&all["kind"], &all["text"]), (&json!("text"), &json!("now")));
     let renamed = request(service, "PATCH", &format!("/documents/{id}"), Some(json!({ "title": "Ours" })));
     assert_eq!(renamed.json()["title"], "Ours");
     let listed = request(service, "GET", "/documents?limit=10", None).json();
-    assert_eq!(listed["documents"][0]["title"], "Ours");
-    assert_eq!(request(service, "GET", &format!("/documents/{id}?format=csv"), None).status, 400);
+    assert_eq!(listed["data"][0]["title"], "Ours");
+    assert_eq!(request(service, "GET", &format!("/documents/{id}/content?as=csv"), None).status, 406);
 
     assert_eq!(request(service, "DELETE", &format!("/documents/{id}"), None).status, 204);
     let closed = ana.wait_closed().await;
-    assert_eq!((closed.code, closed.reason.as_str()), (4410, "the document was deleted"));
+    assert_eq!((closed.code, closed.reason.as_str()), (4410, "no_document: the document was deleted"));
     assert_eq!(request(service, "GET", &format!("/documents/{id}"), None).status, 404);
     // A client that had the document open does not resurrect it.
     let mut back = Ws::with_doc(&stage.address(), &id, ana.into_doc()).await;
     assert_eq!(back.wait_closed().await.code, 4410);
-    assert_eq!(request(service, "GET", "/documents", None).json()["documents"], json!([]));
+    assert_eq!(request(service, "GET", "/documents", None).json()["data"], json!([]));
     // A new document with the same id starts empty.
     let anew = request(service, "POST", "/documents", Some(json!({ "kind": "text", "id": id })));
     assert_eq!(anew.status, 201);
@@ -76,10 +76,7 @@ fn title_can_be_any_single_line_within_the_length_limit() {
         assert_eq!((created.status, &created.json()["title"]), (201, &json!(title)));
         let id = created.json()["id"].as_str().unwrap().to_owned();
         let listed = request(service, "GET", "/documents?limit=1", None).json();
-        assert_eq!(
-            (&listed["documents"][0]["id"], &listed["documents"][0]["title"]),
-            (&json!(id), &json!(title))
-        );
+        assert_eq!((&listed["data"][0]["id"], &listed["data"][0]["title"]), (&json!(id), &json!(title)));
         let renamed =
             request(service, "PATCH", &format!("/documents/{id}"), Some(json!({ "title": "plain" })));
         assert_eq!(renamed.json()["title"], "plain");
@@ -95,7 +92,7 @@ fn title_can_be_any_single_line_within_the_length_limit() {
             }
         }
         let untouched = request(service, "GET", "/documents?limit=1", None).json();
-        assert_eq!(untouched["documents"][0]["title"], title);
+        assert_eq!(untouched["data"][0]["title"], title);
     }
     assert_eq!(request(service, "PATCH", "/documents/no-such", Some(json!({ "title": "x" }))).status, 404);
 }
@@ -108,20 +105,22 @@ fn document_list_is_paginated_newest_first() {
         let document = json!({ "kind": "text", "id": format!("d{number:02}"), "workspace": "shelf" });
         assert_eq!(request(service, "POST", "/documents", Some(document)).status, 201);
     }
-    let page = |query: &str| -> Vec<String> {
+    let page = |query: &str| -> (Vec<String>, Option<String>) {
         let answer = request(service, "GET", &format!("/documents?workspace=shelf{query}"), None).json();
-        let documents = answer["documents"].as_array().unwrap();
-        documents.iter().map(|document| document["id"].as_str().unwrap().to_owned()).collect()
+        let documents = answer["data"].as_array().unwrap();
+        let ids = documents.iter().map(|document| document["id"].as_str().unwrap().to_owned()).collect();
+        (ids, answer["next_cursor"].as_str().map(|cursor| format!("&cursor={cursor}")))
     };
-    let all = page("");
-    let pages: Vec<String> = ["&limit=10", "&offset=10&limit=10", "&offset=20&limit=10"].map(page).concat();
-    assert_eq!((pages.len(), &pages), (25, &all));
     let newest_first: Vec<String> = (0..25).rev().map(|number| format!("d{number:02}")).collect();
-    assert_eq!(all, newest_first);
-    assert_eq!((page("&offset=25"), page("&limit=0")), (Vec::<String>::new(), Vec::new()));
-    assert_eq!(page("&limit=1000").len(), 25);
+    for query in ["", "&limit=25", "&limit=1000"] {
+        assert_eq!(page(query), (newest_first.clone(), None), "{query}");
+    }
+    let (first, cursor) = page("&limit=10");
+    let (second, cursor) = page(&format!("&limit=10{}", cursor.unwrap()));
+    let (third, cursor) = page(&format!("&limit=10{}", cursor.unwrap()));
+    assert_eq!(([first, second, third].concat(), cursor), (newest_first, None));
     assert_eq!(
-        request(service, "GET", "/documents", None).json()["documents"],
+        request(service, "GET", "/documents", None).json()["data"],
         json!([]),
         "another workspace should list no documents"
     );
@@ -143,25 +142,25 @@ async fn documents_can_be_exported_whether_open_or_closed() {
     );
     let check = |when: &str| {
         let read = |path: &str| request(service, "GET", path, None);
-        assert_eq!(read("/documents/notes?format=text").body, "one, \"two\"\n三 🙂", "{when}");
-        assert_eq!(read("/documents/notes").json()["text"], "one, \"two\"\n三 🙂", "{when}");
+        assert_eq!(read("/documents/notes/content?as=text").body, "one, \"two\"\n三 🙂", "{when}");
+        assert_eq!(read("/documents/notes/content?as=raw").json()["text"], "one, \"two\"\n三 🙂", "{when}");
         assert_eq!(
-            (read("/documents/sums?format=csv").status, read("/documents/sums?format=text").status),
-            (200, 400)
+            (read("/documents/sums/content?as=csv").status, read("/documents/sums/content?as=text").status),
+            (200, 406)
         );
         assert_eq!(
-            read("/documents/sums?format=json").json()["sheets"].as_array().unwrap().len(),
+            read("/documents/sums/content?as=json").json()["sheets"].as_array().unwrap().len(),
             1,
             "{when}"
         );
         for path in [
-            "/documents/notes?format=text",
-            "/documents/notes",
-            "/documents/notes?format=csv",
-            "/documents/notes?format=pdf",
-            "/documents/sums?format=csv",
-            "/documents/sums?format=text",
-            "/documents/nothing",
+            "/documents/notes/content?as=text",
+            "/documents/notes/content",
+            "/documents/notes/content?as=csv",
+            "/documents/notes/content?as=pdf",
+            "/documents/sums/content?as=csv",
+            "/documents/sums/content?as=text",
+            "/documents/nothing/content",
         ] {
             let (whole, head) = (read(path), request(service, "HEAD", path, None));
             let kind = |answer: &TestResponse| {
@@ -187,14 +186,15 @@ fn help_lists_all_endpoints() {
     let stage = ServiceFixture::rustidocs();
     let answer = stage.service.request("GET", "/help", "").unwrap();
     let address = stage.address();
-    for words in [
-        "HTTP/1.1 200 ",
-        "content-type: text/plain; charset=utf-8",
-        &format!("ws://{address}/ws"),
-        "/documents",
-        "/healthz",
-    ] {
+    for words in ["HTTP/1.1 200 ", "content-type: text/plain; charset=utf-8", &format!("ws://{address}/ws")] {
         assert!(answer.contains(words), "{words} in {answer}");
+    }
+    let api = request(&stage.service, "GET", "/openapi.json", None).json();
+    for (path, operations) in api["paths"].as_object().unwrap() {
+        for method in operations.as_object().unwrap().keys() {
+            let line = format!("  {:6} {path}\n", method.to_uppercase());
+            assert!(answer.contains(&line), "{line} in {answer}");
+        }
     }
     assert_eq!(request(&stage.service, "POST", "/", None).status, 405);
     // The service responds at every document URL, whether or not the web app is embedded.
@@ -221,31 +221,33 @@ async fn api_rejects_invalid_query_parameters() {
         ("GET /documents?limit=1&limit=2", "duplicate"),
         ("POST /documents?kind=text", "takes no parameters"),
         ("GET /documents/budget?fromat=csv", "fromat"),
-        ("GET /documents/budget?format=xlsx&sheet=Sheet1", "csv and tsv"),
-        ("GET /documents/budget?sheet=Sheet1", "csv and tsv"),
+        ("GET /documents/budget?format=csv", "format"),
+        ("GET /documents/budget/content?as=pdf", "pdf"),
         ("PATCH /documents/budget?title=New", "title"),
         ("DELETE /documents/budget?link=1", "link"),
-        ("POST /files?titel=Budget", "titel"),
-        ("POST /files?preview=perhaps", "perhaps"),
-        ("POST /files?encoding=klingon", "klingon"),
-        ("POST /files?decimal=x", "decimal"),
-        ("POST /files?separator=ab", "separator"),
-        ("POST /files?locale=German", "de_DE"),
-        ("POST /files?locale=xx", "de_DE"),
-        ("GET /documents?limit=1001", "offset"),
+        ("POST /imports?titel=Budget", "titel"),
+        ("POST /imports?preview=perhaps", "perhaps"),
+        ("POST /imports?encoding=klingon", "klingon"),
+        ("POST /imports?decimal=x", "decimal"),
+        ("POST /imports?separator=ab", "separator"),
+        ("POST /imports?locale=German", "de_DE"),
+        ("POST /imports?locale=xx", "de_DE"),
+        ("GET /documents?limit=1001", "limit"),
         ("GET /licences?x=1", "no parameters"),
         ("GET /access?id=budget", "id"),
-        ("GET /links/budget?role=read", "role"),
-        ("POST /links/budget?role=read", "role"),
+        ("GET /documents/budget/links?role=read", "role"),
+        ("POST /documents/budget/links?role=read", "role"),
         ("GET /healthz?verbose", "verbose"),
         ("GET /metrics?name=rooms", "name"),
         ("GET /help?x=1", "x"),
         ("GET /ws/notes?saved=yes", "yes"),
-        ("GET /sheets/budget?saved=1", "saved"),
+        ("GET /documents/budget/view?saved=1", "saved"),
     ] {
         let answer = ask(line);
         assert!(answer.status == 400 && answer.error().contains(words), "{line}: {answer:?}");
     }
+    let answer = ask("GET /documents/budget/content?as=xlsx&sheet=Sheet1");
+    assert!(answer.status == 406 && answer.error().contains("csv and tsv"), "{answer:?}");
     for line in
         ["GET /d/budget?utm_source=mail&fbclid=1", "GET /?ref=chat", "GET /documents/budget?", "GET /help?"]
     {

@@ -46,10 +46,12 @@ fn tools_act_with_the_name_and_permissions_of_their_token() {
     }
     for (token, count) in [(&agent, 1), (&ana, 2)] {
         for query in [json!({}), json!({ "search": "monday" })] {
-            assert_eq!(call(token, "search", query)["documents"].as_array().unwrap().len(), count);
+            assert_eq!(call(token, "search", query)["data"].as_array().unwrap().len(), count);
         }
     }
-    assert_eq!(call(&agent, "read_document", json!({ "document": "secret" }))["code"], "forbidden");
+    assert_eq!(call(&agent, "read_document", json!({ "document": "secret" }))["code"], "no_access");
+    let mistyped = call(&agent, "read_document", json!({ "documnet": document }));
+    assert_eq!((&mistyped["code"], &mistyped["status"]), (&json!("invalid"), &json!(400)));
     let first = call(&agent, "read_document", json!({ "document": document }));
     assert_eq!(first["next_offset"], first["text"].as_str().unwrap().len());
 

@@ -4,12 +4,19 @@ mod bases;
 mod changes;
 mod conditions;
 mod control;
+mod envelope;
+mod errors;
 mod events;
 mod examples;
 mod http;
+mod logging;
 mod mcp;
+mod paging;
 mod replica;
+mod revisions;
 mod roots;
+mod routing;
+mod write_back;
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -39,6 +46,12 @@ fn write(service: &Service, path: &str, headers: &[(&str, &str)], body: Value) -
     send(&service.address(), method, &format!("/documents/{path}"), headers, Some(body))
 }
 
+/// Appends one row to the list in a spreadsheet.
+fn append_row(service: &Service, id: &str, headers: &[(&str, &str)], row: Value) -> TestResponse {
+    let commands = json!({ "commands": [{ "do": "append_rows", "values": [row] }] });
+    write(service, &format!("{id}/commands"), headers, commands)
+}
+
 fn read(service: &Service, path: &str) -> TestResponse {
     request(service, "GET", &format!("/documents/{path}"), None)
 }
@@ -48,7 +61,7 @@ fn values(service: &Service, range: &str) -> Value {
 }
 
 fn put(service: &Service, path: &str, media_type: &str, data: &str) {
-    let address = format!("http://{}/documents/{path}", service.address());
+    let address = format!("http://{}/api/v1/documents/{path}", service.address());
     curl(&["-X", "PUT", &address, "-H", &format!("Content-Type: {media_type}"), "--data-binary", data]);
 }
 
@@ -93,7 +106,7 @@ async fn written_values_are_attributed_to_the_api_client() {
     assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["007", "'=A1"]]));
     write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
     assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value should be parsed independently");
-    write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
+    write(service, "shop/commands", &[], json!({ "commands": [{ "do": "clear", "range": "F:G" }] }));
     // Acknowledged writes are saved.
     stage.service.kill();
     stage.service.start();
@@ -115,7 +128,7 @@ fn concurrent_appends_and_upserts_return_the_ids_of_their_own_rows() {
             let [own, common] = [writer, 9].map(|writer| json!({ "writer": writer, "row": row }));
             let upserted =
                 send("PUT", records, json!({ "key": ["writer", "row"], "records": [{ "fields": common }] }));
-            let appended = send("POST", "/documents/shop/rows", json!({ "values": [[writer, row]] }));
+            let appended = send("POST", records, json!({ "records": [{ "fields": own }] }));
             [(appended, own), (upserted, common)]
                 .map(|(response, fields)| (response["ids"][0].to_string(), fields))
         };
@@ -130,8 +143,8 @@ fn concurrent_appends_and_upserts_return_the_ids_of_their_own_rows() {
     });
     let page = |query: &str| request(&other, "GET", &format!("{records}?limit=60{query}"), None).json();
     wait::until("all rows have arrived", || page("")["total"].as_u64() >= Some(100));
-    let pages = [page(""), page(&format!("&from={}", page("")["next"].as_str().unwrap()))];
-    let listed = pages.iter().flat_map(|page| page["records"].as_array().unwrap());
+    let pages = [page(""), page(&format!("&cursor={}", page("")["next_cursor"].as_str().unwrap()))];
+    let listed = pages.iter().flat_map(|page| page["data"].as_array().unwrap());
     assert_eq!(BTreeMap::from_iter(listed.map(|it| (it["id"].to_string(), it["fields"].clone()))), wanted);
     assert_eq!(wanted.len(), 100);
 }
@@ -139,16 +152,36 @@ fn concurrent_appends_and_upserts_return_the_ids_of_their_own_rows() {
 #[test]
 fn rejected_request_leaves_document_unchanged() {
     let stage = setup();
-    let typed = json!({ "do": "type", "at": "A1", "text": "first" });
+    let typed = json!({ "do": "type", "cell": "A1", "text": "first" });
     let appended = json!({ "do": "append", "text": "first" });
     for (path, body, status, pointer) in [
-        ("shop/edits", json!([typed, { "do": "type", "at": "A2", "text": "=1)" }]), 422, "/1"),
-        ("shop/edits", json!([typed, { "do": "clear", "range": "A1", "sheet": "No" }]), 422, "/1/sheet"),
-        ("shop/edits", json!([{ "do": "format", "range": "A1", "change": { "fill": "red" } }]), 422, "/0"),
+        (
+            "shop/commands",
+            json!({ "commands": [typed, { "do": "type", "cell": "A2", "text": "=1)" }] }),
+            422,
+            "/commands/1",
+        ),
+        (
+            "shop/commands",
+            json!({ "commands": [typed, { "do": "clear", "range": "A1", "sheet": "No" }] }),
+            422,
+            "/commands/1/sheet",
+        ),
+        (
+            "shop/commands",
+            json!({ "commands": [{ "do": "format", "range": "A1", "style": { "fill": "red" } }] }),
+            422,
+            "/commands/0",
+        ),
         ("shop/values/A1", json!({ "values": [["first", "=1)"]] }), 422, "/values/0/1"),
         ("shop/values/A1:B1", json!({ "values": [[1, 2, 3]] }), 422, "/values"),
-        ("shop/rows", json!({ "values": [[1]], "shet": "Prices" }), 400, "/shet"),
-        ("plan/edits", json!([appended, { "do": "delete", "find": "second" }]), 422, "/1"),
+        ("shop/values/A1", json!({ "values": [[1]], "shet": "Prices" }), 400, "/shet"),
+        (
+            "plan/commands",
+            json!({ "commands": [appended, { "do": "delete", "find": "second" }] }),
+            422,
+            "/commands/1",
+        ),
     ] {
         let refused = write(&stage.service, path, &[], body);
         assert_eq!(
@@ -161,9 +194,9 @@ fn rejected_request_leaves_document_unchanged() {
     assert_eq!(values(&stage.service, "A1"), json!([[null]]));
     assert_eq!(read(&stage.service, "plan/content").body, "");
     assert_eq!(read(&stage.service, "plan/values/A1").status, 409);
-    let deleted = request(&stage.service, "DELETE", "/documents/shop/rows", None);
+    let deleted = request(&stage.service, "DELETE", "/documents/shop/commands", None);
     assert!(deleted.status == 405 && deleted.head.contains("allow: POST"), "{deleted:?}");
-    assert_eq!(write(&stage.service, "nothing/rows", &[], json!({ "values": [[1]] })).status, 404);
+    assert_eq!(append_row(&stage.service, "nothing", &[], json!([1])).status, 404);
 }
 
 #[test]
@@ -178,12 +211,9 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
 
     let key = [("idempotency-key", "order-1")];
     wait::until("both services have the cell", || values(services[1], "A1") == json!([[1]]));
-    let answers = services.map(|service| write(service, "shop/rows", &key, json!({ "values": [[2]] })).body);
+    let answers = services.map(|service| append_row(service, "shop", &key, json!([2])).body);
     assert!(answers[0] == answers[1] && answers[0].contains("ids"), "{answers:?}");
-    assert_eq!(
-        write(services[0], "shop/rows", &key, json!({ "values": [[3]] })).json()["code"],
-        "key_reused"
-    );
+    assert_eq!(append_row(services[0], "shop", &key, json!([3])).json()["code"], "key_reused");
     assert_eq!(values(services[0], "A:A"), json!([[1], [2]]));
 }
 
@@ -195,13 +225,17 @@ fn file_upload_replaces_spreadsheet() {
     put(service, "shop/content?locale=de_DE", "text/csv", "\"1,500\",1.250\n");
     assert_eq!(values(service, "Sheet1"), json!([[1.5, 1250]]));
     put(service, "shop/content", "text/csv", "tea,3\ncake,4\n");
-    write(service, "shop/rows", &[], json!({ "values": [["all", "=SUM(B1:B2)"]] }));
+    append_row(service, "shop", &[], json!(["all", "=SUM(B1:B2)"]));
     assert_eq!(values(service, "Sheet1"), json!([["tea", 3], ["cake", 4], ["all", 7]]));
 
     let xlsx = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
     for (format, media_type) in [("xlsx", xlsx), ("yjs", "application/vnd.yjs.update")] {
         let file = folder.path().join(format).display().to_string();
-        curl(&["-o", &file, &format!("http://{}/documents/shop/content?as={format}", service.address())]);
+        curl(&[
+            "-o",
+            &file,
+            &format!("http://{}/api/v1/documents/shop/content?as={format}", service.address()),
+        ]);
         request(
             service,
             "POST",

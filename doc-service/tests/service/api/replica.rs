@@ -31,7 +31,7 @@ fn metric(service: &Service, name: &str) -> f64 {
 async fn all_clients_share_one_replica_and_evaluator() {
     let stage = ServiceFixture::rustidocs();
     let rows: String = (0..500).map(|row| format!("{row},item {row}\n")).collect();
-    let address = format!("http://{}/files?id=shop", stage.address());
+    let address = format!("http://{}/api/v1/imports?id=shop", stage.address());
     super::curl(&[&address, "--data-binary", &rows]);
     let service = &stage.service;
     let _desktop_app = Yjs::join(&stage.address(), "shop");
@@ -72,8 +72,8 @@ async fn failed_writes_preserve_content_and_undo_history() {
     ana.type_into("A1", "mine").await;
     ana.wait_saved().await;
     let invalid =
-        json!([{ "do": "type", "at": "B1", "text": "x" }, { "do": "type", "at": "B2", "text": "=1)" }]);
-    assert_eq!(write(&stage.service, "shop/edits", &[], invalid).status, 422);
+        json!([{ "do": "type", "cell": "B1", "text": "x" }, { "do": "type", "cell": "B2", "text": "=1)" }]);
+    assert_eq!(write(&stage.service, "shop/commands", &[], json!({ "commands": invalid })).status, 422);
     // The editor accepts this write, but it exceeds the room's memory limit.
     let too_large = write(&stage.service, "shop/values/B1", &[], json!({ "values": vec![[1; 20]; 1_000] }));
     assert!(too_large.body.contains("the document in memory is too large"), "{too_large:?}");
@@ -93,22 +93,27 @@ async fn reads_ignore_browser_locale() {
 }
 
 #[test]
-fn both_export_routes_return_the_same_bytes() {
+fn exports_are_the_same_with_and_without_a_replica() {
     let stage = setup(&[]);
     let service = &stage.service;
     write(
         service,
-        "shop/edits",
+        "shop/commands",
         &[],
-        json!([{ "do": "type", "at": "A1", "text": "=6*7" }, { "do": "add_sheet" }]),
+        json!({ "commands": [{ "do": "type", "cell": "A1", "text": "=6*7" }, { "do": "add_sheet" }] }),
     );
     ["plan", "rich"].into_iter().for_each(|id| create(service, json!({ "kind": "text", "id": id })));
     put(service, "plan/content", "text/markdown", "# Plan\n\n![total](/documents/shop/values/A1)\n");
     let paragraph = json!({ "type": "paragraph", "content": [{ "type": "text", "text": "Tea" }] });
-    write(service, "rich/edits", &[], json!([{ "do": "append_rich", "content": paragraph }]));
+    write(
+        service,
+        "rich/commands",
+        &[],
+        json!({ "commands": [{ "do": "append_rich", "content": paragraph }] }),
+    );
     let fetch = |service: &Service, path: String| {
-        let address = format!("http://{}/documents/{path}", service.address());
-        let trailer = "%{content_type} %header{x-not-kept}";
+        let address = format!("http://{}/api/v1/documents/{path}", service.address());
+        let trailer = "%{content_type} %header{x-not-kept} %header{etag}";
         let output = std::process::Command::new("curl")
             .args(["-sf", "--noproxy", "*", "-w", trailer, &address])
             .output()
@@ -118,16 +123,18 @@ fn both_export_routes_return_the_same_bytes() {
     // The second service has no open documents, so it reads from the cluster.
     let other = start_service_on(&stage.cluster, &[]);
     for (id, kind) in [("shop", "sheet"), ("plan", "text"), ("rich", "text")] {
+        // This opens the replica.
+        assert_eq!(read(service, &format!("{id}/conflicts")).status, 200);
         for format in Format::ALL {
             let name = format.name();
             let content = fetch(service, format!("{id}/content?as={name}"));
             assert_eq!(content.is_some(), format.supports(kind.parse().unwrap()), "{id} as {name}");
-            for service in [service, &other] {
-                assert_eq!(fetch(service, format!("{id}?format={name}")), content, "{id} as {name}");
-            }
+            assert_eq!(fetch(&other, format!("{id}/content?as={name}")), content, "{id} as {name}");
         }
+        // Only the text `plan` reads a range, which opens the spreadsheet.
+        assert_eq!(metric(&other, "rooms"), if id == "shop" { 0.0 } else { 1.0 }, "{id}");
     }
-    let csv = read(service, "shop?format=csv");
+    let csv = read(service, "shop/content?as=csv");
     assert!(csv.body == "42\n" && csv.head.contains(r#"x-not-kept: {"sheets":1}"#), "{csv:?}");
     let html = read(service, "plan/content?as=html").body;
     assert!(html.contains("Plan</h1>") && html.contains(">42<"), "{html}");
@@ -140,23 +147,28 @@ fn exported_random_numbers_match_the_displayed_values() {
     // After a clean stop, the room serves the stored state without decoding it.
     stage.service.stop();
     stage.service.start();
-    let seen = read(&stage.service, "shop/content?as=csv").body;
-    assert_eq!(read(&stage.service, "shop?format=csv").body, seen);
+    let shown = values(&stage.service, "A1?as=shown");
+    assert_eq!(read(&stage.service, "shop/content?as=csv").body.trim(), shown[0][0]);
 }
 
 #[tokio::test]
 async fn deleting_text_invalidates_the_etag() {
     let stage = ServiceFixture::rustidocs();
     create(&stage.service, json!({ "kind": "text", "id": "plan" }));
-    let written = write(&stage.service, "plan/edits", &[], json!([{ "do": "append", "text": "not today" }]));
+    let written = write(
+        &stage.service,
+        "plan/commands",
+        &[],
+        json!({ "commands": [{ "do": "append", "text": "not today" }] }),
+    );
     let mut ana = Ws::join(&stage.address(), "plan").await;
     ana.delete_prefix(4).await;
     super::wait::until("the deletion has arrived", || read(&stage.service, "plan/content").body == "today");
     let stale = write(
         &stage.service,
-        "plan/edits",
+        "plan/commands",
         &[("if-match", etag(&written))],
-        json!([{ "do": "append", "text": "!" }]),
+        json!({ "commands": [{ "do": "append", "text": "!" }] }),
     );
     assert_eq!(stale.status, 412, "{stale:?}");
 }

@@ -36,24 +36,24 @@ async fn owner_can_list_and_remove_root_types_added_by_a_guest() {
     guest.send(&insert_message("b", "2")).await;
     guest.send(&insert_message("meta", &"x".repeat(100_000))).await;
     wait_for_snapshot(&stage.cluster, "notes", "1\n2");
-    let everything = ask("admin", "DELETE", "/roots/notes");
+    let everything = ask("admin", "DELETE", "/documents/notes/roots");
     assert!(everything.status == 400 && everything.error().contains("?name="), "{everything:?}");
-    assert_eq!(ask("admin", "DELETE", "/roots/notes?name=c").status, 404);
-    assert_eq!(ask("admin", "DELETE", "/roots/notes?nane=b").status, 400);
-    assert_eq!(ask("admin", "DELETE", "/roots/notes?name=b").status, 204);
+    assert_eq!(ask("admin", "DELETE", "/documents/notes/roots?name=c").status, 404);
+    assert_eq!(ask("admin", "DELETE", "/documents/notes/roots?nane=b").status, 400);
+    assert_eq!(ask("admin", "DELETE", "/documents/notes/roots?name=b").status, 204);
 
     guest.type_text("mine").await;
     wait_for_snapshot(&stage.cluster, "notes", "mine\n1");
-    let list = ask("read", "GET", "/roots/notes").json();
-    let names = [&list["roots"][0]["name"], &list["roots"][1]["name"]];
-    assert_eq!(json!([names, list["count"], list["has_own_content"]]), json!([["meta", "a"], 2, true]));
+    let list = ask("read", "GET", "/documents/notes/roots").json();
+    let names = [&list["data"][0]["name"], &list["data"][1]["name"]];
+    assert_eq!(json!([names, list["total"], list["has_own_content"]]), json!([["meta", "a"], 2, true]));
     assert!(list["bytes"].as_u64().unwrap() > 100_000, "{list}");
-    assert_eq!(ask("write", "DELETE", "/roots/notes").status, 403);
-    assert_eq!(ask("admin", "DELETE", "/roots/notes").status, 204);
+    assert_eq!(ask("write", "DELETE", "/documents/notes/roots").status, 403);
+    assert_eq!(ask("admin", "DELETE", "/documents/notes/roots").status, 204);
     stage.service.kill();
     stage.service.start();
-    assert_eq!(ask("read", "GET", "/roots/notes").json()["count"], 0);
-    assert_eq!(ask("read", "GET", "/documents/notes?format=text").body, "mine");
+    assert_eq!(ask("read", "GET", "/documents/notes/roots").json()["total"], 0);
+    assert_eq!(ask("read", "GET", "/documents/notes/content?as=text").body, "mine");
 }
 
 #[tokio::test]
@@ -65,7 +65,7 @@ async fn spreadsheet_rejects_extra_root_types_with_an_error_message() {
     guest.send(&insert_message("junk", "x")).await;
     let closed = format!("{:?}", guest.wait_closed().await);
     assert!(closed.contains("can only contain the sheets"), "{closed}");
-    assert_eq!(request(&stage.service, "GET", "/roots/budget", None).json()["count"], 0);
+    assert_eq!(request(&stage.service, "GET", "/documents/budget/roots", None).json()["total"], 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -72,8 +72,8 @@ fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
         ana.call("write", json!({ "document": document }));
         wait_for_snapshot(&stage.cluster, document, &text);
         let read = |path: String| request(&stage.service, "GET", &path, None);
-        assert_eq!(read(format!("/documents/{document}?format=text")).body, text);
-        let all = read(format!("/documents/{document}")).json();
+        assert_eq!(read(format!("/documents/{document}/content?as=text")).body, text);
+        let all = read(format!("/documents/{document}/content?as=raw")).json();
         assert_eq!((&all["text"], &all["types"]), (&json!(text), &types));
     }
 }
@@ -89,9 +89,12 @@ fn keep_deleted_option_preserves_old_snapshots() {
         let post =
             |path: &str, body| request(&stage.service, "POST", &format!("/documents{path}"), Some(body));
         post("", json!({ "kind": "text", "id": name, "keep_deleted": keep_deleted }));
-        post(&format!("/{name}/edits"), json!([{ "do": "append", "text": "tea and cake" }]));
+        post(
+            &format!("/{name}/commands"),
+            json!({ "commands": [{ "do": "append", "text": "tea and cake" }] }),
+        );
         application.call("snapshot", json!({ "name": name }));
-        post(&format!("/{name}/edits"), json!([{ "do": "delete", "find": " and cake" }]));
+        post(&format!("/{name}/commands"), json!({ "commands": [{ "do": "delete", "find": " and cake" }] }));
     }
     // On shutdown, the service writes each document's state and clears its log.
     stage.service.terminate();

@@ -61,7 +61,7 @@ fn provider_authenticates_and_syncs_with_y_websocket_clients() {
         send(&address, method, path, &[("authorization", &format!("Bearer {admin}"))], body)
     };
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
-    let link = ask("POST", "/links/notes", Some(json!({ "role": "read" }))).json();
+    let link = ask("POST", "/documents/notes/links", Some(json!({ "role": "read" }))).json();
     let (_, reads) = link["address"].as_str().unwrap().split_once('#').unwrap();
     let writes = token(json!({ "document": "notes", "role": "write", "name": "Ana" }));
 
@@ -84,7 +84,7 @@ fn provider_authenticates_and_syncs_with_y_websocket_clients() {
     wait_for_user(&mut cleo, "Ana");
 
     wait_for_event(&mut cleo, "readonly");
-    let revoke = format!("/links/notes?link={}", link["id"].as_str().unwrap());
+    let revoke = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &revoke, None).status, 204);
     wait_for_event(&mut cleo, "this link was revoked");
     wait_for_event(&mut cleo, "closed");

@@ -64,7 +64,7 @@ async fn rejects_oversized_frame() {
         let closed = mallory.wait_closed().await;
         assert_eq!(
             (closed.code, closed.reason.as_str()),
-            (4413, "the message is too large: the limit is 65 MiB")
+            (4413, "too_large: the message is too large: the limit is 65 MiB")
         );
     }
     ana.type_text("undisturbed").await;
@@ -189,7 +189,7 @@ async fn flood_of_mutated_updates_leaves_document_intact() {
     late.receive().await.expect("open");
     let good = late.text().matches("good ").count();
     assert_eq!(good, expected.len() / 5, "{}", late.text());
-    assert_eq!(request(&stage.service, "GET", "/documents/notes?format=text", None).status, 200);
+    assert_eq!(request(&stage.service, "GET", "/documents/notes/content?as=text", None).status, 200);
 }
 
 #[tokio::test]
@@ -291,13 +291,13 @@ fn invalid_requests_return_error_messages() {
     let long = "x".repeat(201);
     for (method, path, status) in [
         ("GET", "/documents/no-such", 404),
-        ("GET", "/documents/no-such?format=pdf", 400),
+        ("GET", "/documents/no-such/content?as=pdf", 400),
         ("GET", "/documents/a%7Bb", 400),
         ("GET", &format!("/documents/{long}"), 400),
         ("DELETE", "/documents/no-such", 404),
         ("GET", "/documents/%FF", 400),
         ("GET", "/documents?limit=many", 400),
-        ("GET", "/documents?offset=-1", 400),
+        ("GET", "/documents?limit=-1", 400),
         ("GET", "/documents?workspace=a%7Db", 400),
         ("PUT", "/documents/no-such", 405),
         ("GET", "/elsewhere", 404),

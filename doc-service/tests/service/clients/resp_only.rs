@@ -83,7 +83,7 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
     let id: DocumentId = "shopping".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "shopping");
     // The document does not exist yet, and nobody has it open.
-    let read = || request(&stage.service, "GET", "/documents/shopping?format=text", None);
+    let read = || request(&stage.service, "GET", "/documents/shopping/content?as=text", None);
     // The second value is written before anything is saved, and contains the first value.
     for value in ["milk", "milk, bread"] {
         assert!(wire.call(&["SET", &id.snapshot_key(), value]).is_ok());
@@ -186,7 +186,7 @@ async fn invalid_value_is_replaced_with_the_snapshot() {
         let id: DocumentId = name.parse().unwrap();
         let mut wire = connect_to_owner(&stage.cluster, name);
         assert!(wire.call(&[&b"SET"[..], id.snapshot_key().as_bytes(), value]).is_ok());
-        request(&stage.service, "GET", &format!("/documents/{name}"), None);
+        request(&stage.service, "GET", &format!("/documents/{name}/content"), None);
         let refused = || wire_value(&stage, name, &id.rejected_key());
         wait::until("the rejected value is stored separately", || refused().as_deref() == Some(value));
         let why_not = wire.call(&["HGET", &id.meta_key(), "refused"]);

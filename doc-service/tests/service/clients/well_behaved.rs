@@ -70,7 +70,7 @@ fn oversized_paste_does_not_cause_a_reconnect_loop() {
     let closed = ana.call("closed", json!({}));
     assert_eq!(
         (&closed["code"], &closed["reason"]),
-        (&json!(4413), &json!("the message is too large: the limit is 65 MiB"))
+        (&json!(4413), &json!("too_large: the message is too large: the limit is 65 MiB"))
     );
     ben.append("undisturbed");
     wait_for_snapshot(&stage.cluster, "notes", "undisturbed");
@@ -124,7 +124,7 @@ fn real_world_document_names_are_accepted() {
     let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     for (name, path) in [
-        ("project/42/page", "project/42/page"),
+        ("project/42/page", "project%2F42%2Fpage"),
         ("Meeting notes", "Meeting%20notes"),
         (
             "Été: “plan” & 100 % 🙂",
@@ -137,9 +137,9 @@ fn real_world_document_names_are_accepted() {
         ana.append("hello");
         ben.wait_for_text("hello");
         wait_for_snapshot(&stage.cluster, name, "hello");
-        let read = request(&stage.service, "GET", &format!("/documents/{path}?format=text"), None);
+        let read = request(&stage.service, "GET", &format!("/documents/{path}/content?as=text"), None);
         assert_eq!((read.status, read.body.as_str()), (200, "hello"), "{name}");
-        let listed = request(&stage.service, "GET", "/documents", None).json()["documents"].to_string();
+        let listed = request(&stage.service, "GET", "/documents", None).json()["data"].to_string();
         assert!(listed.contains(&json!(name).to_string()), "{listed}");
     }
     assert_eq!(request(&stage.service, "DELETE", "/documents/project%2F42%2Fpage", None).status, 204);
@@ -179,7 +179,10 @@ fn reconnect_loop_is_throttled() {
         ana.call("closings", json!({})).as_u64().unwrap() >= 3
     });
     assert!(began_at.elapsed() >= Duration::from_secs(6));
-    assert_eq!(ana.call("closed", json!({}))["reason"], "message rejected: values are nested too deeply");
+    assert_eq!(
+        ana.call("closed", json!({}))["reason"],
+        "refused: message rejected: values are nested too deeply"
+    );
 }
 
 #[tokio::test]

@@ -150,7 +150,7 @@ fn spreadsheet_map_syncs_and_its_values_appear_in_the_snapshot() {
         ana.call("sheets", json!({}))["s0"]["cells"]["r1:c1"]["f"].is_string()
     });
     wait_for_snapshot(&stage.cluster, "budget", "2,40\nsum,42\n");
-    let csv = request(&stage.service, "GET", "/documents/budget?format=csv", None);
+    let csv = request(&stage.service, "GET", "/documents/budget/content?as=csv", None);
     assert_eq!((csv.status, csv.body.as_str()), (200, "2,40\nsum,42\n"));
 }
 

@@ -12,7 +12,7 @@ fn post(id: &str) -> String {
 }
 
 fn threads(user: &TestUser, id: &str, field: &str) -> Value {
-    user.list_field(&format!("/documents/{id}/comments"), "threads", field).into()
+    user.list_field(&format!("/documents/{id}/comments"), field).into()
 }
 
 #[test]
@@ -21,7 +21,10 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
     let (ana, cleo) = (root.add_member("Ana", "write"), root.add_member("Cleo", "comment"));
     let id = ana.create_text("Plan", "Bring tea on Monday.");
     let [guest, reader] = ["comment", "read"].map(|role| ana.create_link(&id, json!({ "role": role })));
-    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &cleo.id: "write" } }));
+    ana.request(
+        &format!("PUT /documents/{id}/sharing"),
+        json!({ "owner": ana.id, "people": { &cleo.id: "write" } }),
+    );
     let tea = json!({ "do": "add", "id": "tea", "name": "Gil", "find": "tea", "suggestion": "tea and cake" });
     assert_eq!(reader.try_request(&post(&id), tea.clone()).status, 403);
     let added = guest.request(&post(&id), tea.clone());
@@ -35,9 +38,12 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
                 post(&id),
                 json!({ "do": "edit", "name": "Al", "thread": "tea", "comment": "tea", "text": "!" }),
             ),
-            (format!("POST /documents/{id}/edits"), json!([{ "do": "append", "text": "!" }])),
+            (
+                format!("POST /documents/{id}/commands"),
+                json!({ "commands": [{ "do": "append", "text": "!" }] }),
+            ),
             (format!("PATCH /documents/{id}"), json!({ "title": "Mine" })),
-            (format!("GET /documents/{id}/versions"), NULL),
+            (format!("GET /documents/{id}/revisions"), NULL),
             ("POST /documents".to_owned(), json!({ "kind": "text" })),
         ] {
             assert_eq!(commenter.try_request(&request, body).status, 403, "{request}");
@@ -50,8 +56,8 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
     });
     guest.request(&post(&id), tea);
     ana.request(
-        &format!("POST /documents/{id}/edits"),
-        json!([{ "do": "insert", "after": "Mo", "text": "o" }]),
+        &format!("POST /documents/{id}/commands"),
+        json!({ "commands": [{ "do": "insert", "after": "Mo", "text": "o" }] }),
     );
     let refused = ana.try_request(&post(&id), json!({ "do": "accept", "thread": "day" }));
     assert_eq!((refused.status, refused.json()["code"].take()), (409, json!("words_changed")));
@@ -92,7 +98,7 @@ fn guests_with_the_same_link_and_name_cannot_change_each_others_comments() {
     assert_eq!(send(Some("mine"), json!({ "do": "add", "id": "a", "find": "tea", "text": "Green?" })), 200);
     for (key, status) in [(None, 403), (Some("other"), 403), (Some("mine"), 200)] {
         let list = guest.get(&format!("/documents/{id}/comments?name=Gil&key={}", key.unwrap_or_default()));
-        let comment = &list["threads"][0]["comments"][0];
+        let comment = &list["data"][0]["comments"][0];
         assert_eq!((comment["may_edit"] == true, &comment["key"]), (status == 200, &NULL));
         assert_eq!(send(key, json!({ "do": "edit", "thread": "a", "comment": "a", "text": "Red?" })), status);
         assert_eq!(send(key, json!({ "do": "delete", "thread": "a", "comment": "a" })), status);
@@ -104,9 +110,11 @@ fn tracks_threads_awaiting_a_reply() {
     let (_stage, root) = start_fixture(&[]);
     let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));
     let id = ana.create_text("Plan", "Bring tea.");
-    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &ben.id: "comment" } }));
-    let waiting =
-        || [&ana, &ben, &eve].map(|it| it.list_field("/documents?view=comments", "documents", "id").len());
+    ana.request(
+        &format!("PUT /documents/{id}/sharing"),
+        json!({ "owner": ana.id, "people": { &ben.id: "comment" } }),
+    );
+    let waiting = || [&ana, &ben, &eve].map(|it| it.list_field("/documents?view=comments", "id").len());
     let add = json!({ "do": "add", "id": "a", "find": "tea", "text": "@ben, @Eve: green?" });
     let added = ana.request(&post(&id), add.clone());
     assert_eq!(added["thread"]["comments"][0]["mentions"], json!([{ "id": ben.id, "name": "Ben" }]));
@@ -130,15 +138,19 @@ fn tracks_threads_awaiting_a_reply() {
         json!([edited["text"], edited["edited"], edited["may_edit"], edited["mentions"][0]["name"]]),
         json!(["Red, @Ana.", true, NULL, "Ana"])
     );
-    let revision = ana.get(&format!("/documents/{id}/comments"))["revision"].take();
-    let known = format!("/documents/{id}/comments?known={}", revision.as_str().unwrap());
-    assert_eq!(ana.get(&known)["threads"], NULL);
+    let token = ana.get(&format!("/documents/{id}/comments"))["change_token"].take();
+    let known = format!("/documents/{id}/comments?known={}", token.as_str().unwrap());
+    assert_eq!(
+        ana.get(&known),
+        json!({ "data": [], "next_cursor": null, "change_token": token, "unchanged": true })
+    );
     root.request(&format!("DELETE /members/{}", ben.id), NULL);
     assert_eq!(threads(&ana, &id, "comments")[0][1]["author"]["name"], "Ben");
     assert_eq!(ben.try_request(&post(&id), reply).status, 401);
     ana.request(&post(&id), json!({ "do": "delete", "thread": "a", "comment": "a" }));
     assert_eq!(ana.request(&post(&id), add)["thread"], NULL);
-    assert_eq!(ana.get(&known)["threads"], json!([]));
+    let list = ana.get(&known);
+    assert_eq!((&list["data"], &list["unchanged"]), (&json!([]), &json!(false)));
 }
 
 #[test]
@@ -165,17 +177,17 @@ fn comment_threads_survive_edits_and_version_restores() {
     ];
     for (id, add, moving, place, deleting) in cases {
         let anchor = root.request(&post(id), add)["thread"]["anchor"].take();
-        root.request(&format!("POST /documents/{id}/edits"), moving);
+        root.request(&format!("POST /documents/{id}/commands"), json!({ "commands": moving }));
         assert_eq!(threads(&root, id, "place")[0], place);
         let version = root.name_version(id, "Before");
-        root.request(&format!("POST /documents/{id}/edits"), deleting);
+        root.request(&format!("POST /documents/{id}/commands"), json!({ "commands": deleting }));
         assert_eq!(
             [threads(&root, id, "place"), threads(&root, id, "anchor")],
             [json!([NULL]), json!([anchor])]
         );
         root.request(&format!("POST {version}/restore"), NULL);
         assert_eq!(threads(&root, id, "place")[0], place);
-        let copy = root.request(&format!("POST /copies/{id}"), json!({}))["id"].take();
+        let copy = root.request(&format!("POST /documents/{id}/copies"), json!({}))["id"].take();
         assert_eq!(threads(&root, copy.as_str().unwrap(), "id"), json!([]));
         root.request(&format!("DELETE /documents/{id}"), NULL);
         assert_eq!(root.try_request(&format!("GET /documents/{id}/comments"), NULL).status, 404);

@@ -28,7 +28,10 @@ fn image_has_the_same_permissions_and_lifetime_as_its_document() {
     assert_eq!(add(&root.token, "GIF89a\x7f\x7f\x7f\x7f\0\0\0;;;;").status, 413);
     let [shown, taken_out] = [GIF, &format!("{GIF};")]
         .map(|file| add(&root.token, file).json()["address"].as_str().unwrap().to_owned());
-    root.request("POST /documents/plan/edits", json!([{ "do": "append", "text": format!("![]({shown})") }]));
+    root.request(
+        "POST /documents/plan/commands",
+        json!({ "commands": [{ "do": "append", "text": format!("![]({shown})") }] }),
+    );
 
     let read = |token: &str, id: &str, address: &str| {
         send_request(&stage, token, &format!("GET /documents/{id}/{address}"), "")
@@ -43,7 +46,7 @@ fn image_has_the_same_permissions_and_lifetime_as_its_document() {
     root.request(&format!("DELETE /documents/plan/{unused}"), Value::Null);
     assert_eq!(read(&root.token, "plan", &unused).status, 404);
 
-    let copy = root.request("POST /copies/plan", json!({}))["id"].as_str().unwrap().to_owned();
+    let copy = root.request("POST /documents/plan/copies", json!({}))["id"].as_str().unwrap().to_owned();
     assert_eq!([&shown, &taken_out].map(|address| read(&root.token, &copy, address).status), [200, 404]);
 
     root.request("DELETE /documents/plan", Value::Null);
@@ -65,7 +68,8 @@ fn attachments_are_downloads_and_follow_pasted_text() {
     let [page, image] = [("?name=../a%20b.html", "<script>"), ("", GIF)]
         .map(|(name, body)| upload(name, body).json()["address"].as_str().unwrap().to_owned());
     let read = |token: &str, id: &str| {
-        send_request(&stage, token, &format!("GET /documents/{id}/pictures/{page}"), "")
+        let name = page.replace('/', "%2F");
+        send_request(&stage, token, &format!("GET /documents/{id}/pictures/{name}"), "")
     };
     let reader = root.create_link(&plan, json!({ "role": "read" }));
     assert_eq!(read(&reader.token, &plan).status, 404);
@@ -76,12 +80,13 @@ fn attachments_are_downloads_and_follow_pasted_text() {
         assert!(file.head.contains(header), "{file:?}");
     }
 
-    let paste =
-        |token: &str| send_request(&stage, token, &format!("POST /pastes/{other}?from={plan}"), &text);
+    let paste = |token: &str| {
+        send_request(&stage, token, &format!("POST /documents/{other}/pastes?from={plan}"), &text)
+    };
     assert_eq!(paste(&root.create_link(&other, json!({ "role": "write" })).token).status, 403);
     assert_eq!(paste(&root.token).json(), json!({ "markdown": null, "not_kept": { "pictures": 1 } }));
     assert_eq!(root.get(&format!("/documents/{other}/{image}")), GIF);
-    let copy = root.request(&format!("POST /copies/{plan}"), json!({}));
+    let copy = root.request(&format!("POST /documents/{plan}/copies"), json!({}));
     for id in [&other, copy["id"].as_str().unwrap()] {
         assert_eq!(read(&root.token, id).body, "<script>");
     }
@@ -95,7 +100,9 @@ fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
         "PUT /documents/shop/values/A1",
         json!({ "values": [["tea", 1.5], ["cake", 3], ["pie", "=3*3"]] }),
     );
-    let edit = |command: Value| drop(root.request("POST /documents/shop/edits", json!([command])));
+    let edit = |command: Value| {
+        drop(root.request("POST /documents/shop/commands", json!({ "commands": [command] })))
+    };
     let seen = |range: &str| {
         let excerpt = root.get(&format!("/documents/shop/excerpts/{range}?locale=de-DE"));
         let cells = excerpt["rows"].as_array().unwrap().iter().flat_map(|row| row.as_array().unwrap());
@@ -104,7 +111,7 @@ fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
     };
     edit(json!({ "do": "define_name", "name": "Prices", "formula": "=Sheet1!$A$1:$B$3" }));
     edit(
-        json!({ "do": "table", "what": "sort", "range": "A1:B3", "by": [{ "col": "A", "down": false }], "header": false }),
+        json!({ "do": "sort", "range": "A1:B3", "by": [{ "column": "A", "descending": false }], "header": false }),
     );
     let all = "cake 3 pie 9 tea 1,5";
     assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), [all; 3], "sorting should not drop rows");
@@ -113,7 +120,7 @@ fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
     assert_eq!(root.get("/documents/shop/excerpts/A1:B101")["is_cut"], true);
 
     edit(json!({ "do": "insert_chart", "range": "A2:B4" }));
-    let chart = root.get("/documents/shop/charts")["charts"][0]["address"].as_str().unwrap().to_owned();
+    let chart = root.get("/documents/shop/charts")["data"][0]["address"].as_str().unwrap().to_owned();
     let svg = root.get(&chart).as_str().unwrap().to_owned();
     assert!(svg.starts_with("<svg width=\"") && svg.contains("cake"), "{svg}");
     let guest = token(json!({ "document": "plan", "role": "write" }));

@@ -8,6 +8,7 @@ use std::process::Command;
 use rustidocs_calc::Program;
 use rustidocs_files::{FileError, ImportOptions, process};
 use rustidocs_runtime::fs;
+use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, npm, office, wait};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
@@ -25,6 +26,7 @@ const PRICES: &str = "Größe,1234.5,2469\n2026-02-14,TRUE,007\n1235,,\n";
 fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, String, Vec<u8>) {
     let mut stream = TcpStream::connect(service.address()).unwrap();
     stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
+    let path = full_path(path);
     let head = format!(
         "{method} {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n",
         service.address(),
@@ -42,7 +44,7 @@ fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, S
 
 /// Imports a file as a document and returns the response.
 fn import(service: &Service, query: &str, file: &[u8]) -> Value {
-    let (status, _, body) = exchange(service, "POST", &format!("/files?{query}"), file);
+    let (status, _, body) = exchange(service, "POST", &format!("/imports?{query}"), file);
     let answer: Value = serde_json::from_slice(&body).unwrap();
     assert_eq!(status, 201, "{answer}");
     answer
@@ -73,10 +75,10 @@ fn comments_and_suggestions_round_trip_through_docx() {
     send("a", json!({ "do": "reply", "name": "Ana", "thread": "t", "text": "It is due." }));
     send("a", json!({ "do": "resolve", "thread": "t" }));
 
-    assert_eq!(import(&stage.service, "name=b.docx&id=b", &get("a?format=docx"))["not_kept"], json!({}));
+    assert_eq!(import(&stage.service, "name=b.docx&id=b", &get("a/content?as=docx"))["not_kept"], json!({}));
     let list: Value = serde_json::from_slice(&get("b/comments")).unwrap();
     let on = |quote| {
-        list["threads"].as_array().unwrap().iter().find(|it| it["anchor"]["text"]["quote"] == quote).unwrap()
+        list["data"].as_array().unwrap().iter().find(|it| it["anchor"]["text"]["quote"] == quote).unwrap()
     };
     let reply = &on("today")["comments"][1];
     assert_eq!(
@@ -84,7 +86,7 @@ fn comments_and_suggestions_round_trip_through_docx() {
         json!(["resolved", { "name": "Ana" }, "It is due.", true])
     );
     send("b", json!({ "do": "accept", "thread": on("100")["id"] }));
-    assert_eq!(get("b?format=text"), "Zoë pays **900** today.\n".as_bytes());
+    assert_eq!(get("b/content?as=text"), "Zoë pays **900** today.\n".as_bytes());
 }
 
 #[test]
@@ -94,11 +96,11 @@ fn line_endings_survive_editing_the_trash_and_copying() {
     let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &options);
     let send = |method, path, body| request(&stage.service, method, path, body);
     import(&stage.service, "name=a.md&id=a", "\u{feff}one\r\n".as_bytes());
-    send("POST", "/documents/a/edits", Some(json!([{ "do": "append", "text": "two\n" }])));
+    send("POST", "/documents/a/commands", Some(json!({ "commands": [{ "do": "append", "text": "two\n" }] })));
     send("DELETE", "/documents/a", None);
     send("POST", "/trash/a/restore", None);
-    let copy = send("POST", "/copies/a", Some(json!({}))).json();
-    let path = format!("/documents/{}?format=bundle", copy["id"].as_str().unwrap());
+    let copy = send("POST", "/documents/a/copies", Some(json!({}))).json();
+    let path = format!("/documents/{}/content?as=bundle", copy["id"].as_str().unwrap());
     assert_eq!(exchange(&stage.service, "GET", &path, b"").2, "\u{feff}one\r\ntwo\r\n".as_bytes());
 }
 
@@ -110,7 +112,7 @@ fn vault_that_is_imported_twice_links_to_its_own_notes() {
     for imported in [(); 2].map(|()| import(&stage.service, "name=v.zip", &vault)) {
         let path = format!("/documents/{}/references?link=B", imported["id"].as_str().unwrap());
         let found = request(&stage.service, "GET", &path, None).json();
-        assert_eq!(found[0]["id"].as_str().unwrap(), imported["others"][0]["id"]);
+        assert_eq!(found["data"][0]["id"].as_str().unwrap(), imported["others"][0]["id"]);
     }
 }
 
@@ -143,13 +145,13 @@ fn values_round_trip_with_libreoffice_and_other_applications() {
         let id = made["id"].as_str().unwrap();
         assert_eq!(made["not_kept"]["values"], Value::Null, "{path:?}");
         let csv = |sheet: &str| {
-            let path = format!("/documents/{id}?format=csv&sheet={sheet}");
+            let path = format!("/documents/{id}/content?as=csv&sheet={sheet}");
             request(&stage.service, "GET", &path, None).body
         };
         assert_eq!(csv("Prices%20%26%20more"), PRICES, "{path:?}");
         assert_eq!(csv("Other"), ",\n,0.5\n", "{path:?}");
         let (status, _, bytes) =
-            exchange(&stage.service, "GET", &format!("/documents/{id}?format=xlsx"), b"");
+            exchange(&stage.service, "GET", &format!("/documents/{id}/content?as=xlsx"), b"");
         assert_eq!(status, 200);
         let name = format!("ours-{}.xlsx", ours.len());
         fs::write(file(&name), bytes).unwrap();
@@ -179,7 +181,7 @@ fn array_formulas_have_the_same_ranges_in_libreoffice() {
     assert!(theirs.contains("5,,10,12,6,6,3,3\n90,"), "{theirs}");
     for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.xls", "office/arrays.ods"] {
         let made = import(&stage.service, "title=Arrays", &fs::read(file(name)).unwrap());
-        let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
+        let path = format!("/documents/{}/content?as=csv", made["id"].as_str().unwrap());
         assert_eq!(request(&stage.service, "GET", &path, None).body, theirs, "{name}");
         assert_eq!(made["not_kept"]["values"], Value::Null, "{name}");
     }
@@ -193,7 +195,7 @@ fn export_preserves_features_in_libreoffice_or_warns_when_they_are_dropped() {
     let file = |name: &str| folder.path().join(name);
     let through_us = |from: &str, to: &str| {
         let made = import(&stage.service, "title=Sales", &fs::read(file(from)).unwrap());
-        let path = format!("/documents/{}?format=xlsx", made["id"].as_str().unwrap());
+        let path = format!("/documents/{}/content?as=xlsx", made["id"].as_str().unwrap());
         fs::write(file(to), exchange(&stage.service, "GET", &path, b"").2).unwrap();
         made
     };
@@ -221,23 +223,23 @@ fn export_preserves_features_in_libreoffice_or_warns_when_they_are_dropped() {
 fn import_honors_text_options_and_rejects_unsupported_files() {
     let stage = ServiceFixture::rustidocs();
     let file = b"Tag;Preis\n14.02.2026;1.234,50\n";
-    let (status, _, preview) = exchange(&stage.service, "POST", "/files?preview=true&locale=de_DE", file);
+    let (status, _, preview) = exchange(&stage.service, "POST", "/imports?preview=true&locale=de_DE", file);
     let preview: Value = serde_json::from_slice(&preview).unwrap();
     let form = json!({ "encoding": "UTF-8", "separator": ";", "decimal": "," });
     assert_eq!((status, &preview["form"]), (200, &form));
     assert_eq!(preview["rows"], json!([["Tag", "Preis"], ["14.02.2026", "1.234,50"]]));
     let read = |query: &str| {
         let made = import(&stage.service, query, file);
-        let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
+        let path = format!("/documents/{}/content?as=csv", made["id"].as_str().unwrap());
         request(&stage.service, "GET", &path, None).body
     };
     assert_eq!(read("locale=de_DE"), "Tag,Preis\n2026-02-14,1234.5\n");
     assert_eq!(read("separator=,"), "Tag;Preis,\n14.02.2026;1.234,50\n");
     let listed =
-        || request(&stage.service, "GET", "/documents", None).json()["documents"].as_array().unwrap().len();
+        || request(&stage.service, "GET", "/documents", None).json()["data"].as_array().unwrap().len();
     assert_eq!(listed(), 2);
     for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "unsupported file type")] {
-        let (status, _, body) = exchange(&stage.service, "POST", "/files", file);
+        let (status, _, body) = exchange(&stage.service, "POST", "/imports", file);
         assert!(status == 400 && String::from_utf8_lossy(&body).contains(reason), "{status} {reason}");
     }
     assert_eq!(listed(), 2);

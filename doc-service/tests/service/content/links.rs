@@ -14,7 +14,8 @@ fn create(user: &TestUser, path: &str, content: &str) -> String {
 /// Returns one field of each listed document, sorted and separated by spaces.
 fn references(user: &TestUser, id: &str, query: &str, field: &str) -> String {
     let found = user.get(&format!("/documents/{id}/references?{query}"));
-    let mut found: Vec<_> = found.as_array().unwrap().iter().map(|it| it[field].as_str().unwrap()).collect();
+    let mut found: Vec<_> =
+        found["data"].as_array().unwrap().iter().map(|it| it[field].as_str().unwrap()).collect();
     found.sort_unstable();
     found.join(" ")
 }
@@ -43,7 +44,7 @@ fn links_open_the_nearest_document_and_survive_renames() {
         assert_eq!(links.map(target), [b.as_str(); 5], "{request}");
         assert_eq!(references(&root, &b, "", "title"), "A", "{request}");
     }
-    let html = root.get(&format!("/documents/{a}?format=html")).as_str().unwrap().to_owned();
+    let html = root.get(&format!("/documents/{a}/content?as=html")).as_str().unwrap().to_owned();
     assert!(
         html.contains(&format!("/d/{a}?link=B\">the other</a>")) && html.contains("\"#first-steps\""),
         "{html}"
@@ -56,7 +57,7 @@ fn links_and_templates_reveal_only_readable_documents() {
     let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
     let plan = create(&root, "/Plan", "[[Secret]]");
     let secret = create(&ana, "Ana/Templates/Secret", "[[Plan]]");
-    ana.request(&format!("PUT /sharing/{secret}"), json!({ "owner": ana.id, "workspace": null }));
+    ana.request(&format!("PUT /documents/{secret}/sharing"), json!({ "owner": ana.id, "workspace": null }));
     let guest = root.create_link(&plan, json!({ "role": "write" }));
     for query in ["", "link=Secret", &format!("link=/d/{secret}"), "suggest=sec", "suggest="] {
         assert_eq!(
@@ -67,8 +68,9 @@ fn links_and_templates_reveal_only_readable_documents() {
     }
     assert_eq!(ben.status(&format!("GET /documents/{secret}/references"), Value::Null), 403);
 
-    let copy = ana.request(&format!("POST /copies/{secret}"), json!({ "title": "May", "folder": "" }));
+    let copy =
+        ana.request(&format!("POST /documents/{secret}/copies"), json!({ "title": "May", "folder": "" }));
     assert_eq!(ana.read(copy["id"].as_str().unwrap()), "[[Plan]]");
-    let templates = [&ana, &ben].map(|it| it.list_field("/documents?view=templates", "documents", "title"));
+    let templates = [&ana, &ben].map(|it| it.list_field("/documents?view=templates", "title"));
     assert_eq!(json!(templates), json!([["Secret"], []]));
 }

@@ -9,7 +9,7 @@ use crate::support::team::{TestUser, start_fixture};
 const NULL: Value = Value::Null;
 
 fn titles(user: &TestUser, query: &str) -> Vec<Value> {
-    user.list_field(&format!("/documents?{query}"), "documents", "title")
+    user.list_field(&format!("/documents?{query}"), "title")
 }
 
 #[test]
@@ -21,16 +21,16 @@ fn search_ignores_word_order_and_respects_permissions() {
     root.request("PUT /documents/shop/values/A1", json!({ "values": [["Budget, \"final\"", null, 3]] }));
     wait::until("both documents are found", || titles(&ana, "search=budget") == ["Shop", "Minutes"]);
     assert_eq!(titles(&ben, "search=budget"), ["Shop"]);
-    assert_eq!(ben.get("/documents?search=budget")["documents"][0]["excerpt"], "Budget, \"final\" · 3");
-    let found = ana.get("/documents?search=approv+CAFE+minutes")["documents"].take();
+    assert_eq!(ben.get("/documents?search=budget")["data"][0]["excerpt"], "Budget, \"final\" · 3");
+    let found = ana.get("/documents?search=approv+CAFE+minutes")["data"].take();
     assert_eq!(
         [&found[0]["excerpt"], &found[0]["changed_by"]],
         ["The budget of the café was approved.", "Ana"]
     );
 
     ana.request(
-        &format!("POST /documents/{id}/edits"),
-        json!([{ "do": "replace", "find": "budget", "with": "menu" }]),
+        &format!("POST /documents/{id}/commands"),
+        json!({ "commands": [{ "do": "replace", "find": "budget", "with": "menu" }] }),
     );
     wait::until("the new word is found", || titles(&ana, "search=menu") == ["Minutes"]);
     root.request("DELETE /documents/shop", NULL);
@@ -93,7 +93,12 @@ fn pages_are_filled_when_candidates_are_rejected() {
     let ana = root.add_member("Ana", "write");
     (1..=4).for_each(|time| store_document(&stage, &format!("plan-{time}"), time, "tea"));
     call(&stage, "HSET doc:{plan-4}:meta quarantined 1");
-    assert_eq!(titles(&ana, "offset=1&limit=1"), ["plan-2"]);
+    let first = ana.get("/documents?limit=1");
+    assert_eq!(first["data"][0]["title"], "plan-3");
+    assert_eq!(
+        titles(&ana, &format!("limit=1&cursor={}", first["next_cursor"].as_str().unwrap())),
+        ["plan-2"]
+    );
 }
 
 #[test]
@@ -101,10 +106,13 @@ fn document_list_views_are_specific_to_each_user() {
     let (_stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let (plan, diary) = (ana.create_text("Plan", "one"), ana.create_text("Diary", "two"));
-    ana.request(&format!("PUT /sharing/{plan}"), json!({ "owner": ana.id, "people": { &ben.id: "read" } }));
+    ana.request(
+        &format!("PUT /documents/{plan}/sharing"),
+        json!({ "owner": ana.id, "people": { &ben.id: "read" } }),
+    );
     ana.request(&format!("PATCH /documents/{plan}"), json!({ "folder": "Projects/2026" }));
-    ana.request(&format!("PUT /stars/{diary}"), NULL);
-    ben.request(&format!("PUT /recent/{plan}"), NULL);
+    ana.request(&format!("PUT /documents/{diary}/star"), NULL);
+    ben.request(&format!("PUT /documents/{plan}/recent"), NULL);
     for (query, of_ana, of_ben) in [
         ("view=starred", json!(["Diary"]), json!([])),
         ("view=recent", json!([]), json!(["Plan"])),
@@ -114,7 +122,7 @@ fn document_list_views_are_specific_to_each_user() {
     ] {
         assert_eq!(json!([titles(&ana, query), titles(&ben, query)]), json!([of_ana, of_ben]), "{query}");
     }
-    let copy = ben.request(&format!("POST /copies/{plan}"), json!({ "title": "Mine" }))["id"]
+    let copy = ben.request(&format!("POST /documents/{plan}/copies"), json!({ "title": "Mine" }))["id"]
         .as_str()
         .unwrap()
         .to_owned();

@@ -83,11 +83,11 @@ async fn input_is_applied_to_the_correct_row_after_a_concurrent_insert() {
     let row = ana.latest["view"]["rows"][1].clone();
     ben.perform(json!({ "do": "insert", "range": range("A1", "A3"), "axis": "rows" })).await;
     // Ana has not seen Ben's change.
-    ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "beside" })).await;
+    ana.perform(json!({ "do": "type", "cell": [row, "c1"], "text": "beside" })).await;
     ben.wait_for_text("B5", "beside").await;
     assert_eq!(ben.text("A5"), "here");
     ben.perform(json!({ "do": "delete", "range": range("A5", "A5"), "axis": "rows" })).await;
-    ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
+    ana.perform(json!({ "do": "type", "cell": [row, "c1"], "text": "too late" })).await;
     assert_eq!(ana.notes[0]["code"], "gone");
 }
 
@@ -101,9 +101,9 @@ async fn formula_references_survive_concurrent_insert() {
     }
     let (at, seen) = (json!([ana.latest["view"]["rows"][3], "c0"]), ana.number("layout_id"));
     ben.perform(json!({ "do": "insert", "range": "A1", "axis": "rows" })).await;
-    ana.perform(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
+    ana.perform(json!({ "do": "type", "cell": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
     ben.wait_for_text("A5", "60").await;
-    ana.perform(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
+    ana.perform(json!({ "do": "type", "cell": at, "text": "=A1", "layout_id": seen + 1 })).await;
     assert_eq!(ana.notes[0]["code"], "moved", "an unknown layout should be rejected");
 }
 
@@ -137,13 +137,11 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
     let table = range("A1", "A3");
     ben.type_into("C9", &slow(9)).await;
-    ana.perform(
-        json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }),
-    )
-    .await;
+    ana.perform(json!({ "do": "sort", "range": table, "by": [{ "column": "A", "descending": false }] }))
+        .await;
     ben.wait_for_text("A3", "9").await;
     ben.type_into("C9", &slow(8)).await;
-    ana.perform(json!({ "do": "table", "what": "filter", "range": table })).await;
+    ana.perform(json!({ "do": "toggle_filter", "range": table })).await;
     ben.type_into("C9", &slow(7)).await;
     ana.send_json(json!({ "do": "copy", "sheet": FIRST_SHEET, "range": table })).await;
     ana.send_json(json!({ "do": "sync", "mark": 1 })).await;
@@ -261,9 +259,9 @@ async fn personal_filter_survives_reconnect() {
     for (cell, text) in [("A1", "Age"), ("A2", "30"), ("A3", "20")] {
         ana.type_into(cell, text).await;
     }
-    let table = |what| json!({ "do": "table", "what": what, "range": range("A1", "A1") });
-    let young = json!({ "do": "table", "what": "condition", "col": "c0", "condition": { "less": "25" } });
-    for action in [table("filter"), young] {
+    let filter = json!({ "do": "toggle_filter", "range": range("A1", "A1") });
+    let young = json!({ "do": "filter_column", "col": "c0", "condition": { "less": "25" } });
+    for action in [filter, young] {
         let is_refused = |ana: &Browser| ana.notes.last().is_some_and(|note| note["code"] == "computing");
         ana.perform(action.clone()).await;
         while is_refused(&ana) {
@@ -277,8 +275,7 @@ async fn personal_filter_survives_reconnect() {
     drop(ana);
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     assert_eq!(ana.latest["filter"], Value::Null);
-    kept["do"] = json!("table");
-    kept["what"] = json!("restore");
+    kept["do"] = json!("restore_filter");
     ana.send_json(kept).await;
     ana.wait("one row is left", |page| shown(page) == Some(json!(1))).await;
     assert_eq!(ana.latest["sizes"]["rows"]["runs"], json!([[1, 1, 0.0]]));
@@ -294,7 +291,7 @@ async fn row_grouping_and_collapsing_apply_to_all_users() {
         |field: &'static str, value: Value| move |page: &Browser| page.latest.get(field) == Some(&value);
     let outline = |change| {
         let rows = range("A2", "A4");
-        json!({ "do": "table", "what": "outline", "range": rows, "axis": "rows", "change": change })
+        json!({ "do": change, "range": rows, "axis": "rows" })
     };
     ana.select("A2", "A4").await;
     ana.perform(outline("group")).await;
@@ -344,7 +341,7 @@ async fn misbehaving_client_does_not_affect_other_users() {
         json!({ "do": "explode" }),
         json!({ "do": "look", "sheet": "s0", "rows": [0, 1_000_000], "cols": [0, 2] }),
         json!({ "do": "select", "sheet": "s9", "range": range("A1", "A1") }),
-        json!({ "do": "type", "sheet": "s0", "at": [1u64 << 40, 0], "text": "x" }),
+        json!({ "do": "type", "sheet": "s0", "cell": [1u64 << 40, 0], "text": "x" }),
     ] {
         let before = mallory.notes.len();
         mallory.send_json(nonsense.clone()).await;
@@ -360,8 +357,8 @@ async fn misbehaving_client_does_not_affect_other_users() {
             "too_large",
         ),
         (json!({ "do": "paste", "range": range("A1", "J9999"), "text": "x".repeat(1_000) }), "too_large"),
-        (json!({ "do": "type", "at": [0, 0], "text": format!("={}1", "1+".repeat(5_000)) }), "formula"),
-        (json!({ "do": "type", "at": [0, 0], "text": "x".repeat(200_000) }), "too_large"),
+        (json!({ "do": "type", "cell": [0, 0], "text": format!("={}1", "1+".repeat(5_000)) }), "formula"),
+        (json!({ "do": "type", "cell": [0, 0], "text": "x".repeat(200_000) }), "too_large"),
         (json!({ "do": "copy", "range": range("L1", "L90") }), "too_large"),
         (json!({ "do": "delete_sheet" }), "last"),
         (json!({ "do": "rename_sheet", "name": "" }), "name"),
@@ -373,7 +370,9 @@ async fn misbehaving_client_does_not_affect_other_users() {
     for number in 0..2 * SHEET_MESSAGES_BURST_MAX {
         let text = format!("{number}");
         mallory
-            .send_json(json!({ "n": 100 + number, "do": "type", "sheet": "s0", "at": [5, 5], "text": text }))
+            .send_json(
+                json!({ "n": 100 + number, "do": "type", "sheet": "s0", "cell": [5, 5], "text": text }),
+            )
             .await;
     }
     ana.type_into("A1", "still here").await;
@@ -395,7 +394,10 @@ async fn sheet_view_is_available_only_for_spreadsheets() {
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(text)).status, 201);
-    for (id, words) in [("notes", "this document is not a spreadsheet"), ("nothing", "document not found")] {
+    for (id, words) in [
+        ("notes", "not_a_sheet: this document is not a spreadsheet"),
+        ("nothing", "no_document: document not found"),
+    ] {
         let closed = Browser::connect(&address, id).await.wait_closed().await;
         assert_eq!((closed.code, closed.reason.as_str()), (4404, words));
     }
@@ -429,9 +431,9 @@ async fn conditional_formats_follow_scrolling_and_are_printed() {
     let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.type_into("A200", "=1+2").await;
-    let (cells, style) = (range("A1", "A200"), json!({ "g": "#abcdef" }));
+    let (cells, style) = (range("A1", "A200"), json!({ "fill": "#abcdef" }));
     ana.perform(
-        json!({ "do": "add_rule", "range": cells, "test": "formula", "values": ["=A1=3"], "style": style }),
+        json!({ "do": "add_rule", "range": cells, "test": "formula", "operands": ["=A1=3"], "style": style }),
     )
     .await;
     ana.perform(json!({ "do": "print" })).await;
@@ -446,7 +448,7 @@ async fn slow_rule_is_reported_and_does_not_delay_values() {
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let (cells, slow) = (range("A1", "A1"), "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))");
     ana.perform(
-        json!({ "do": "add_rule", "range": cells, "test": "formula", "values": [slow], "style": {} }),
+        json!({ "do": "add_rule", "range": cells, "test": "formula", "operands": [slow], "style": {} }),
     )
     .await;
     ana.wait("the calculation is reported", |ana| ana.latest["calculation"] == "running").await;
@@ -464,7 +466,7 @@ async fn opening_a_slow_workbook_shows_that_it_is_calculating() {
     ben.wait("the calculation is reported", |ben| ben.latest["calculation"] == "running").await;
     // The request waits for up to 20 seconds.
     if rustidocs_runtime::testing::cases(false, true) {
-        let reply = request(&stage.service, "GET", "/documents/budget?format=json", None);
+        let reply = request(&stage.service, "GET", "/documents/budget/content?as=json", None);
         let body = reply.json().to_string();
         assert!(
             body.contains(if reply.status == 503 { "still being calculated" } else { "#LIMIT!" }),

@@ -12,11 +12,11 @@ const NULL: Value = Value::Null;
 
 /// Returns the path of the newest version that was created for the given reason.
 fn version(user: &TestUser, id: &str, reason: &str) -> String {
-    let list = user.get(&format!("/documents/{id}/versions"));
-    let found = list["versions"].as_array().unwrap().iter().find(|version| version["reason"] == reason);
+    let list = user.get(&format!("/documents/{id}/revisions"));
+    let found = list["data"].as_array().unwrap().iter().find(|version| version["reason"] == reason);
     format!(
-        "/documents/{id}/versions/{}",
-        found.unwrap_or_else(|| panic!("{reason}: {list}"))["id"].as_str().unwrap()
+        "/documents/{id}/revisions/{}",
+        found.unwrap_or_else(|| panic!("{reason}: {list}"))["revision"].as_str().unwrap()
     )
 }
 
@@ -67,7 +67,7 @@ async fn restored_version_syncs_to_online_and_offline_clients() {
     offline.wait_for_echo().await;
     assert_eq!((ana.read(&id), offline.text()), (json!(work), work.clone()));
 
-    ana.request(&format!("POST /documents/{id}/versions/{}/restore", undo.as_str().unwrap()), NULL);
+    ana.request(&format!("POST /documents/{id}/revisions/{}/restore", undo.as_str().unwrap()), NULL);
     tab.wait_for_text("oops").await;
 }
 
@@ -79,13 +79,13 @@ fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
     let (named, guest) =
         (ana.name_version(&id, "Sent"), ana.create_link(&id, json!({ "role": "write", "name": "Eve" })));
     guest.request(
-        &format!("POST /documents/{id}/edits"),
-        json!([{ "do": "replace", "find": "Monday", "with": "Sunday" }]),
+        &format!("POST /documents/{id}/commands"),
+        json!({ "commands": [{ "do": "replace", "find": "Monday", "with": "Sunday" }] }),
     );
     ana.append(&id, " Bring tea.");
 
     let since = named.rsplit('/').next().unwrap();
-    let changes = ana.get(&format!("/documents/{id}/versions/current/changes?since={since}"));
+    let changes = ana.get(&format!("/documents/{id}/revisions/current/changes?base={since}"));
     assert_eq!(
         format_runs(&changes, &changes["runs"]),
         "We meet on [-Monday:Eve][+Sunday:Eve] at noon.[+ Bring tea.:Ana]"
@@ -95,12 +95,12 @@ fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
 
     ana.request(
         &format!("POST /documents/{id}/revert"),
-        json!({ "author": { "link": guest.id }, "since": 0 }),
+        json!({ "author": { "link": guest.id }, "since": "1970-01-01T00:00:00Z" }),
     );
     assert_eq!(ana.read(&id), "We meet on Monday at noon. Bring tea.");
     let again = ana.request(
         &format!("POST /documents/{id}/revert"),
-        json!({ "author": { "link": guest.id }, "since": 0 }),
+        json!({ "author": { "link": guest.id }, "since": "1970-01-01T00:00:00Z" }),
     );
     assert_eq!((ana.read(&id), again), (json!("We meet on Monday at noon. Bring tea."), json!({})));
 }
@@ -110,9 +110,15 @@ fn reverting_changes_by_author_does_not_remove_restored_text() {
     let (_stage, root) = start_fixture(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");
-    cat.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "delete", "find": "original" }]));
+    cat.request(
+        &format!("POST /documents/{id}/commands"),
+        json!({ "commands": [{ "do": "delete", "find": "original" }] }),
+    );
     cat.request(&format!("POST {named}/restore"), NULL);
-    root.request(&format!("POST /documents/{id}/revert"), json!({ "author": { "id": cat.id }, "since": 0 }));
+    root.request(
+        &format!("POST /documents/{id}/revert"),
+        json!({ "author": { "id": cat.id }, "since": "1970-01-01T00:00:00Z" }),
+    );
     assert_eq!(root.read(&id), "original");
 }
 
@@ -128,13 +134,13 @@ fn version_is_created_before_sorting_a_spreadsheet() {
     let named = root.name_version("shop", "Prices");
     ben.request("PUT /documents/shop/values/B2", json!({ "values": [[5]] }));
     let changes = root.get(&format!(
-        "/documents/shop/versions/current/changes?since={}",
+        "/documents/shop/revisions/current/changes?base={}",
         named.rsplit('/').next().unwrap()
     ));
     assert_eq!(format_runs(&changes, &changes["sheets"][0]["rows"][1]["cells"][1]), "[-4:Ben][+5:Ben]");
 
-    let sort = json!([{ "do": "table", "what": "sort", "range": "A1:B2", "by": [{ "col": "A", "down": false }], "header": false }]);
-    ben.request("POST /documents/shop/edits", sort);
+    let sort = json!([{ "do": "sort", "range": "A1:B2", "by": [{ "column": "A", "descending": false }], "header": false }]);
+    ben.request("POST /documents/shop/commands", json!({ "commands": sort }));
     let csv = |path: &str| root.get(&format!("{path}?as=csv"));
     assert_eq!(csv("/documents/shop/content"), "cake,5,\ntea,3,8\n");
     assert_eq!(csv(&version(&root, "shop", "before_deletion")), "tea,3,8\ncake,5,\n");
@@ -152,15 +158,18 @@ fn undelete_restores_owner_and_versions_but_not_share_links() {
         (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
     ana.append(&id, " two");
     let cleo = root.add_member("Cleo", "write");
-    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &cleo.id: "read" } }));
+    ana.request(
+        &format!("PUT /documents/{id}/sharing"),
+        json!({ "owner": ana.id, "people": { &cleo.id: "read" } }),
+    );
     guest.request(&format!("DELETE /documents/{id}"), NULL);
     let status = |user: &TestUser, id: &str| user.try_request(&format!("GET /trash/{id}"), NULL).json();
     assert_eq!(status(&ana, &id), json!({ "title": "Diary", "can_restore": true }));
     assert_eq!(status(&cleo, &id), json!({ "title": "Diary", "can_restore": false }));
     assert_eq!(status(&ben, &id), status(&ben, "never-existed"));
     assert_eq!(cleo.try_request(&format!("POST /trash/{id}/restore"), NULL).status, 404);
-    assert_eq!(ana.get("/trash")["documents"][0]["by"]["name"], "Eve");
-    assert_eq!(ben.get("/trash")["documents"], json!([]));
+    assert_eq!(ana.get("/trash")["data"][0]["by"]["name"], "Eve");
+    assert_eq!(ben.get("/trash")["data"], json!([]));
     assert_eq!(ben.try_request(&format!("POST /trash/{id}/restore"), NULL).status, 404);
 
     assert_eq!(ana.request(&format!("POST /trash/{id}/restore"), NULL)["title"], "Diary");
@@ -169,7 +178,7 @@ fn undelete_restores_owner_and_versions_but_not_share_links() {
         [&guest, &ben].map(|user| user.try_request(&format!("GET /documents/{id}"), NULL).status),
         [401, 403]
     );
-    assert_eq!(ana.get("/trash")["documents"], json!([]));
+    assert_eq!(ana.get("/trash")["data"], json!([]));
     ana.append(&id, " three");
 }
 
@@ -239,10 +248,11 @@ fn diff_falls_back_to_whole_lines_only_to_keep_markup_valid() {
     let named = root.name_version(&id, "Draft");
     let edits = [("[ ]", "[x]"), ("Monday", "Friday"), ("3", "5 | 6")]
         .map(|(find, with)| json!({ "do": "replace", "find": find, "with": with }));
-    root.request(&format!("POST /documents/{id}/edits"), json!(edits));
+    root.request(&format!("POST /documents/{id}/commands"), json!({ "commands": edits }));
     let path =
-        format!("/documents/{id}/versions/current/changes?since={}", named.rsplit('/').next().unwrap());
-    let texts = root.list_field(&path, "runs", "text");
+        format!("/documents/{id}/revisions/current/changes?base={}", named.rsplit('/').next().unwrap());
+    let texts =
+        Vec::from_iter(root.get(&path)["runs"].as_array().unwrap().iter().map(|run| run["text"].clone()));
     assert_eq!(texts[..2], ["- [ ] task\n", "- [x] task\n"]);
     assert_eq!(texts[2..], ["\n- on ", "Monday", "Friday", "\n\n", "| tea | 3 |\n", "| tea | 5 | 6 |"]);
 }

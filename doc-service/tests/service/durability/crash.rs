@@ -72,7 +72,7 @@ fn saved_edits_are_not_lost_when_all_processes_are_killed() {
         cluster.wait_until_healthy();
         service.start();
         let text = wait::until_some("the document is read", || {
-            let answer = service.get(&format!("/documents/{DOCUMENT}?format=text"))?;
+            let answer = service.get(&format!("/documents/{DOCUMENT}/content?as=text"))?;
             answer.starts_with("HTTP/1.1 200").then_some(answer)
         });
         let lost: Vec<&String> = must_be_there.iter().filter(|word| !text.contains(word.as_str())).collect();

@@ -34,7 +34,7 @@ async fn saving_a_modified_document_trims_its_log() {
     assert_eq!(meta.field("kind").unwrap().as_str(), Some("text"));
     assert!(meta.field("modified").unwrap().as_str() >= meta.field("created").unwrap().as_str());
     let listed = request(&stage.service, "GET", "/documents", None).json();
-    assert_eq!(listed["documents"][0]["id"], "notes");
+    assert_eq!(listed["data"][0]["id"], "notes");
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
     assert_eq!(list.call(&["DEL", &key]).as_int(), Some(1));
     ana.type_text(" two").await;
     wait::until("the document is listed after the next snapshot", || {
-        request(&stage.service, "GET", "/documents", None).json()["documents"][0]["id"] == "notes"
+        request(&stage.service, "GET", "/documents", None).json()["data"][0]["id"] == "notes"
     });
 }
 

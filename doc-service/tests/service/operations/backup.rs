@@ -49,7 +49,7 @@ fn backup_taken_under_load_can_be_restored() {
     ana.append(&plan, " two");
     let comments = format!("/documents/{plan}/comments");
     ana.request(&format!("POST {comments}"), json!({ "do": "add", "find": "two", "text": "Why?" }));
-    let threads = ana.get(&comments)["threads"].take();
+    let threads = ana.get(&comments)["data"].take();
     ana.request(&format!("DELETE /documents/{gone}"), NULL);
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "workspace": "other" }));
     root.request("PUT /documents/shop/values/A1", json!({ "values": [[3, "=A1*2"]] }));
@@ -78,8 +78,8 @@ fn backup_taken_under_load_can_be_restored() {
     for (user, path) in [
         (&guest, format!("/documents/{plan}/content")),
         (&ana, format!("{named}?as=text")),
-        (&ana, format!("/documents/{plan}/versions/current/changes")),
-        (&ana, format!("/links/{plan}")),
+        (&ana, format!("/documents/{plan}/revisions/current/changes")),
+        (&ana, format!("/documents/{plan}/links")),
         (&ana, "/trash".into()),
         (&root, "/members".into()),
         (&root, "/documents/shop/values/A1:B1?as=formulas".into()),
@@ -87,7 +87,7 @@ fn backup_taken_under_load_can_be_restored() {
         assert_eq!(user.with_service(&new.service).get(&path), user.get(&path), "{path}");
     }
     let ana = ana.with_service(&new.service);
-    assert_eq!(ana.get(&comments)["threads"], threads);
+    assert_eq!(ana.get(&comments)["data"], threads);
     ana.request(&format!("POST /trash/{gone}/restore"), NULL);
     assert_eq!([ana.read(&busy), ana.read(&gone)], [&kept, "one"]);
 }
@@ -116,7 +116,7 @@ fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
     let comments = format!("/documents/{discussed}/comments");
     ana.append(&edited, " two");
     ana.request(&format!("POST {comments}"), json!({ "do": "add", "find": "one", "text": "Why?" }));
-    ana.request(&format!("PUT /sharing/{shared}"), json!({ "owner": ana.id, "workspace": "read" }));
+    ana.request(&format!("PUT /documents/{shared}/sharing"), json!({ "owner": ana.id, "workspace": "read" }));
     let (guest, brief) = (ana.create_link(&linked, json!({ "role": "read" })), ana.create_text("Brief", "x"));
     let key = format!("doc:{{{overwritten}}}");
     old.cluster.node(old.cluster.owner_of(&key)).connect().call(&["SET", &key, "two"]);
@@ -131,10 +131,10 @@ fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
     let ana = ana.with_service(&new.service);
     assert_eq!([&same, &edited, &overwritten].map(|id| ana.read(id)), ["one two", "one two", "two"]);
     assert_eq!(ana.get(&format!("{named}?as=text")), "one");
-    assert_eq!(ana.list_field(&comments, "threads", "id").len(), 1);
-    assert_eq!(ana.get(&format!("/documents/{shared}?format=info"))["sharing"]["workspace"], "read");
+    assert_eq!(ana.list_field(&comments, "id").len(), 1);
+    assert_eq!(ana.get(&format!("/documents/{shared}"))["sharing"]["workspace"], "read");
     assert_eq!(guest.with_service(&new.service).read(&linked), "one");
-    assert_eq!(ana.list_field("/trash", "documents", "title"), ["Brief", "Trashed"]);
+    assert_eq!(ana.list_field("/trash", "title"), ["Brief", "Trashed"]);
     ana.request(&format!("POST /trash/{trashed}/restore"), NULL);
     assert_eq!(ana.read(&trashed), "one");
 
@@ -215,7 +215,7 @@ async fn restore_updates_open_tabs_and_preserves_revocations() {
     let guest = root.create_link(&plan, json!({ "role": "write" }));
     run_subcommand(&stage, &["backup", &file]);
     [&plan, &notes].iter().for_each(|id| root.append(id, " two"));
-    root.request(&format!("DELETE /links/{plan}?link={}", guest.id), NULL);
+    root.request(&format!("DELETE /documents/{plan}/links/{}", guest.id), NULL);
     root.request(&format!("DELETE /members/{}", ben.id), NULL);
 
     let mut tab = root.open(&plan).await;
@@ -271,7 +271,10 @@ fn restore_does_not_expose_a_private_document() {
     let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
     let [reused, unshared] = ["Pay", "Plan"].map(|title| ana.create_text(title, "secret"));
     let share = |people| {
-        ana.request(&format!("PUT /sharing/{unshared}"), json!({ "owner": ana.id, "people": people }))
+        ana.request(
+            &format!("PUT /documents/{unshared}/sharing"),
+            json!({ "owner": ana.id, "people": people }),
+        )
     };
     let (url, file) = (stage.cluster.url(), stage.cluster.dir().path().join("all.zip").display().to_string());
     share(json!({ &ben.id: "read" }));
@@ -344,7 +347,7 @@ fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
         metrics.contains(r#"rustidocs_problem{machine="127.0.0.1",kind="damaged_slots"} 1"#),
         "{metrics}"
     );
-    assert!(user.list_field("/documents", "documents", "damaged").contains(&json!(true)));
+    assert!(user.list_field("/documents", "damaged").contains(&json!(true)));
     service.terminate();
 
     assert!(run(binary::NODE, &["repair", data]).0);
@@ -383,11 +386,11 @@ fn repaired_documents_are_for_administrators_until_one_confirms_them() {
         service.kill();
     }
     service.start();
-    assert_eq!(ben.list_field("/documents", "documents", "id"), ["notes"]);
-    assert_eq!(root.list_field(&format!("/links/{first}"), "links", "id"), [guest.id.as_str()]);
-    let mut meta = root.get(&format!("/documents/{first}?format=info"));
+    assert_eq!(ben.list_field("/documents", "id"), ["notes"]);
+    assert_eq!(root.list_field(&format!("/documents/{first}/links"), "id"), [guest.id.as_str()]);
+    let mut meta = root.get(&format!("/documents/{first}"));
     assert_eq!(meta["quarantined"], true);
-    root.request(&format!("PUT /sharing/{first}"), meta["sharing"].take());
+    root.request(&format!("PUT /documents/{first}/sharing"), meta["sharing"].take());
     assert_eq!(readable(), [true, true, false, true]);
     root.request("DELETE /quarantine", NULL);
     assert_eq!(readable(), [true; 4]);

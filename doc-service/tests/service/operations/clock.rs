@@ -31,7 +31,7 @@ fn wrong_clock_does_not_affect_history_trash_links_or_sessions() {
     let root = TestUser::admin(&service);
     let ana = root.add_member("Ana", "write");
     let [plan, gone] = ["Plan", "Gone"].map(|title| ana.create_text(title, "one"));
-    let guest = ana.create_link(&plan, json!({ "role": "read", "expires": "1h" }));
+    let guest = ana.create_link(&plan, json!({ "role": "read", "expires_in": "1h" }));
     ana.request(&format!("DELETE /documents/{gone}"), Value::Null);
     let mut env = fake_time_env();
     env.extend([format!("FAKETIME_TIMESTAMP_FILE={}", offset.display()), "FAKETIME_NO_CACHE=1".into()]);
@@ -50,7 +50,7 @@ fn wrong_clock_does_not_affect_history_trash_links_or_sessions() {
     std::fs::write(&request, "").unwrap();
     service.start_with_env(&env);
     wait::until("the trash has been swept", || !request.exists());
-    assert_eq!(root.get(&format!("/links/{plan}"))["links"], json!([]));
+    assert_eq!(root.get(&format!("/documents/{plan}/links"))["data"], json!([]));
     service.terminate();
 
     service.start();

@@ -120,7 +120,7 @@ fn document_can_be_deleted_when_memory_is_full() {
             "the deletion should be recorded"
         );
         config_set(&mut wire, "maxmemory", "0");
-        assert_eq!(request(&service, "GET", "/documents/notes?format=info", None).status, 404);
+        assert_eq!(request(&service, "GET", "/documents/notes", None).status, 404);
         assert_eq!(create("notes").status, 201);
     }
 }

@@ -92,7 +92,7 @@ impl Deployment {
         team.wait_for_doctor(1, "Two machines provide redundancy");
         team.join(2, 1);
         team.wait_until_fault_tolerant(2);
-        assert_eq!(team.request(2, "GET /documents/old?format=text", None).status, 200);
+        assert_eq!(team.request(2, "GET /documents/old/content?as=text", None).status, 200);
         team.wait_for_progress("growing", None);
         team
     }
@@ -109,7 +109,8 @@ impl Deployment {
     /// Appends text to a document, and returns the response status.
     fn append(&self, machine: u8, id: &str, text: &str) -> u16 {
         let edits = json!([{ "do": "append", "text": text }]);
-        self.request(machine, &format!("POST /documents/{id}/edits"), Some(edits)).status
+        self.request(machine, &format!("POST /documents/{id}/commands"), Some(json!({ "commands": edits })))
+            .status
     }
 
     fn join_command(&self, inviter: u8) -> String {
@@ -187,7 +188,7 @@ impl Deployment {
         let record = self.record.lock();
         for (person, words) in record.saved.iter().enumerate() {
             let id = DOCUMENTS[person % DOCUMENTS.len()];
-            let text = self.request(machine, &format!("GET /documents/{id}?format=text"), None).body;
+            let text = self.request(machine, &format!("GET /documents/{id}/content?as=text"), None).body;
             let lost: Vec<_> = words.iter().filter(|word| text.matches(*word).count() != 1).collect();
             assert!(lost.is_empty(), "{id} has missing or duplicated words: {lost:?}");
         }
@@ -286,7 +287,7 @@ fn three_machine_cluster_survives_any_single_failure() {
             });
             for id in DOCUMENTS {
                 let name = Some(serde_json::json!({ "name": "Updated" }));
-                let version = team.request(machine, &format!("POST /documents/{id}/versions"), name).json();
+                let version = team.request(machine, &format!("POST /documents/{id}/revisions"), name).json();
                 assert_not_in_future(version["id"].as_str().unwrap());
             }
         }
@@ -408,13 +409,15 @@ fn last_machine_recovers_after_losing_the_majority() {
 
         team.wait_for_doctor(2, "stored on only one machine");
         let listed = team.request(2, "GET /documents", None).json();
-        let is_listed =
-            |id: &&String| listed["documents"].as_array().unwrap().iter().any(|it| it["id"] == **id);
+        let is_listed = |id: &&String| listed["data"].as_array().unwrap().iter().any(|it| it["id"] == **id);
         let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
         assert!(kept.len() >= lost.len(), "only one of three shards should be lost: {listed}");
         for id in kept {
             assert_eq!(team.append(2, id, " new"), 200);
-            assert_eq!(team.request(2, &format!("GET /documents/{id}?format=text"), None).body, "old new");
+            assert_eq!(
+                team.request(2, &format!("GET /documents/{id}/content?as=text"), None).body,
+                "old new"
+            );
         }
         assert!(lost.iter().all(|id| team.append(2, id, " new") == 404));
         // A client that uploads its copy of a lost document must not expose it to the whole workspace.
@@ -423,11 +426,11 @@ fn last_machine_recovers_after_losing_the_majority() {
             tab.type_text("private").await;
             tab.wait_for_echo().await;
         });
-        let info = team.request(2, &format!("GET /documents/{}?format=info", lost[1]), None).json();
+        let info = team.request(2, &format!("GET /documents/{}", lost[1]), None).json();
         assert!(info["sharing"].is_object() && info["sharing"]["workspace"].is_null(), "{info}");
         let lost = lost[0];
         team.servers.try_run(2, &format!("{} --document {lost}", backup("restore"))).unwrap();
-        assert_eq!(team.request(2, &format!("GET /documents/{lost}?format=text"), None).body, "old");
+        assert_eq!(team.request(2, &format!("GET /documents/{lost}/content?as=text"), None).body, "old");
         if cases(false, true) {
             std::fs::remove_dir_all(team.servers.data_dir(0)).unwrap();
             team.join(0, 2);

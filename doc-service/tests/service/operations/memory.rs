@@ -50,7 +50,7 @@ async fn edits_that_would_exceed_the_memory_limit_are_rejected() {
     };
     assert_eq!(
         (closed.code, &*closed.reason),
-        (4413, "the document in memory is too large: the limit is 16 MiB")
+        (4413, "full: the document in memory is too large: the limit is 16 MiB")
     );
     stage.service.kill();
     stage.service.start();
@@ -59,6 +59,6 @@ async fn edits_that_would_exceed_the_memory_limit_are_rejected() {
     owner.type_text("!").await;
     owner.wait_for_echo().await;
     let small = start_service_on(&stage.cluster, &["--memory", "16M"]);
-    let refused = request(&small, "GET", "/documents/notes?format=text", None);
+    let refused = request(&small, "GET", "/documents/notes/content?as=text", None);
     assert!(refused.status == 503 && refused.body.contains("--memory"), "{}", refused.body);
 }

@@ -54,7 +54,7 @@ async fn saved_edits_are_not_lost_when_either_process_is_killed() {
     // Kill the service. Its node exits too, and both restart from the same directory.
     service.kill();
     service.start();
-    let text = || request(&service, "GET", "/documents/notes?format=text", None).body;
+    let text = || request(&service, "GET", "/documents/notes/content?as=text", None).body;
     assert_eq!(text(), "one two ");
 
     let (status, log) = service.stop();

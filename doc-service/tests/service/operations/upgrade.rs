@@ -28,11 +28,15 @@ fn opens_data_from_all_previous_releases() {
         let admin = TestUser::admin(&service);
         let get = |path: &str| admin.try_request(&format!("GET {path}"), Value::Null);
 
-        assert_eq!(get("/documents/plan?format=text").body, "We meet on Friday. Bring tea.", "{fixture:?}");
-        let versions = get("/documents/plan/versions").json();
-        let named = versions["versions"].as_array().unwrap().iter().find(|it| it["name"] == "First draft");
-        let id = named.unwrap()["id"].as_str().unwrap();
-        assert_eq!(get(&format!("/documents/plan/versions/{id}")).body, "We meet on Monday.");
+        assert_eq!(
+            get("/documents/plan/content?as=text").body,
+            "We meet on Friday. Bring tea.",
+            "{fixture:?}"
+        );
+        let versions = get("/documents/plan/revisions").json();
+        let named = versions["data"].as_array().unwrap().iter().find(|it| it["name"] == "First draft");
+        let id = named.unwrap()["revision"].as_str().unwrap();
+        assert_eq!(get(&format!("/documents/plan/revisions/{id}")).body, "We meet on Monday.");
         assert!(get("/members").body.contains("Cleo"));
         admin.try_request("PUT /documents/shop/values/B1", json!({ "values": [[10]] }));
         assert_eq!(get("/documents/shop/values/B3").json()["values"], json!([[14.5]]));

@@ -288,7 +288,7 @@ fn check_clients(texts: &[(usize, String)], oracle: &Oracle) {
 fn check_copies(cluster: &Cluster, services: &[Service], document: usize, text: &str, oracle: &Oracle) {
     let id = document_name(document);
     for service in services {
-        let answer = http::request(service, "GET", &format!("/documents/{id}?format=text"), None);
+        let answer = http::request(service, "GET", &format!("/documents/{id}/content?as=text"), None);
         oracle.check(document, "a service", &answer.body);
         assert_eq!(answer.body, text, "a service and a client have diverged");
     }

@@ -32,6 +32,7 @@ async fn documented_acl_user_has_exactly_the_required_permissions() {
         ("POST", "/documents", Some(json!({ "kind": "sheet", "title": "Budget" }))),
         ("GET", "/documents", None),
         ("GET", "/documents/notes", None),
+        ("GET", "/documents/notes/content", None),
         ("GET", "/metrics", None),
         ("DELETE", "/documents/notes", None),
     ] {

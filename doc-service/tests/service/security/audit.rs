@@ -18,11 +18,11 @@ async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
         let (bearer, from) = (format!("Bearer {}", guest.token), format!("10.0.0.{number}"));
         let headers = [("authorization", &bearer[..]), ("x-forwarded-for", &from)];
         assert_eq!(
-            send(&stage.address(), "GET", &format!("/documents/{id}?format=text"), &headers, None).status,
+            send(&stage.address(), "GET", &format!("/documents/{id}/content?as=text"), &headers, None).status,
             200
         );
     }
-    let actions = |query: &str| root.list_field(&format!("/audit?{query}"), "entries", "action");
+    let actions = |query: &str| root.list_field(&format!("/audit?{query}"), "action");
     wait::until("the opening is recorded", || actions(&format!("document={other}")) == ["opened"]);
     let by_guest = actions(&format!("user={}&document={id}", guest.id));
     assert_eq!((by_guest.len(), by_guest.last()), (21, Some(&json!("opened"))));

@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
 
@@ -24,6 +25,7 @@ fn set_budget(root: &TestUser, member: &TestUser, part: &str, value: u32) {
 /// Starts uploading a file, and sends all of it but the `missing` last bytes.
 fn upload(address: &str, user: &TestUser, path: &str, file: &[u8], missing: usize) -> TcpStream {
     let (mut socket, length) = (TcpStream::connect(address).unwrap(), file.len() + missing);
+    let path = full_path(path);
     let head = format!("POST {path} HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {}\r\n", user.token);
     write!(socket, "{head}expect: 100-continue\r\ncontent-length: {length}\r\n\r\n").unwrap();
     socket.write_all(file).unwrap();
@@ -31,7 +33,7 @@ fn upload(address: &str, user: &TestUser, path: &str, file: &[u8], missing: usiz
 }
 
 fn import(address: &str, user: &TestUser, name: &str, file: &[u8]) -> String {
-    let socket = std::io::BufReader::new(upload(address, user, &format!("/files?name={name}"), file, 0));
+    let socket = std::io::BufReader::new(upload(address, user, &format!("/imports?name={name}"), file, 0));
     let lines = std::io::BufRead::lines(socket).map(Result::unwrap);
     lines
         .filter_map(|line| Some(line.strip_prefix("HTTP/1.1 ")?[..3].to_owned()))
@@ -45,7 +47,8 @@ fn links_share_the_upload_slots_and_request_rate_of_their_creator() {
     let [eve, ben] = ["Eve", "Ben"].map(|name| root.add_member(name, "write"));
     let id = eve.create_text("Plan", "text");
     let guests: Vec<_> = (0..4).map(|_| eve.create_link(&id, json!({ "role": "write" }))).collect();
-    let stall = |at: usize| upload(&stage.address(), &guests[at % 4], &format!("/pastes/{id}"), b"", 100);
+    let stall =
+        |at: usize| upload(&stage.address(), &guests[at % 4], &format!("/documents/{id}/pastes"), b"", 100);
     let stalled: Vec<_> = (0..16).map(stall).collect();
     // The service asks for the body once an upload has a slot.
     stalled.iter().for_each(|socket| socket.set_nonblocking(true).unwrap());
@@ -55,12 +58,12 @@ fn links_share_the_upload_slots_and_request_rate_of_their_creator() {
 
     set_budget(&root, &eve, "requests_per_second", 1);
     let statuses = thread::scope(|scope| {
-        let read = |at: usize| guests[at % 4].status(&format!("GET /documents/{id}?format=info"), NULL);
+        let read = |at: usize| guests[at % 4].status(&format!("GET /documents/{id}"), NULL);
         let threads: Vec<_> = (0..60).map(|at| scope.spawn(move || read(at))).collect();
         Vec::from_iter(threads.into_iter().map(|thread| thread.join().unwrap()))
     });
     assert!(statuses.contains(&200) && statuses.contains(&429), "{statuses:?}");
-    eve.request(&format!("DELETE /links/{id}?link={}", guests[0].id), NULL);
+    eve.request(&format!("DELETE /documents/{id}/links/{}", guests[0].id), NULL);
     ben.get("/documents");
 }
 
@@ -79,8 +82,8 @@ async fn imports_and_edits_stay_within_the_owners_storage_and_memory() {
     assert_eq!([0, 1].map(|_| import(&address, &eve, "a.md", text.as_bytes())), ["201", "413"]);
     let stored = root.get(&format!("/members/{}/usage", eve.id))["storage_bytes"].as_u64().unwrap();
     assert!((800_000..900_000).contains(&stored), "{stored}");
-    let id = eve.list_field("/documents", "documents", "id").remove(0);
-    assert_eq!(eve.status(&format!("POST /copies/{}", id.as_str().unwrap()), json!({})), 413);
+    let id = eve.list_field("/documents", "id").remove(0);
+    assert_eq!(eve.status(&format!("POST /documents/{}/copies", id.as_str().unwrap()), json!({})), 413);
     eve.request(&format!("DELETE /documents/{}", id.as_str().unwrap()), NULL);
     assert_eq!([&eve, &ben].map(|user| import(&address, user, "a.md", text.as_bytes())), ["201"; 2]);
 
@@ -94,7 +97,7 @@ async fn imports_and_edits_stay_within_the_owners_storage_and_memory() {
     let closed = tab.wait_closed().await;
     assert!(closed.code == 4402 && closed.reason.contains("memory budget"), "{closed:?}");
     let large = json!([{ "do": "append", "text": text.repeat(8) }]);
-    assert_eq!(guest.status(&format!("POST /documents/{id}/edits"), large), 413);
+    assert_eq!(guest.status(&format!("POST /documents/{id}/commands"), json!({ "commands": large })), 413);
     guest.append(&id, " and more");
     assert_eq!(ben.read(&id), "text and more");
 }
@@ -121,7 +124,7 @@ fn document_that_is_given_away_uses_the_givers_budget_until_it_is_accepted() {
     let [eve, ben, rita] = [("Eve", "write"), ("Ben", "write"), ("Rita", "read")]
         .map(|(name, role)| root.add_member(name, role));
     let id = eve.create_text("Plan", "text");
-    let share = format!("PUT /sharing/{id}");
+    let share = format!("PUT /documents/{id}/sharing");
     let pays = |user: &TestUser| user.get(&format!("/members/{}/usage", user.id))["storage_bytes"] != 0;
     let give = |to: &TestUser| eve.status(&share, json!({ "owner": to.id, "people": { &eve.id: "admin" } }));
     assert_eq!([&rita, &ben, &ben].map(give), [409, 200, 200]);

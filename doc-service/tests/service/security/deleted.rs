@@ -3,6 +3,7 @@
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
@@ -25,7 +26,7 @@ const KEPT: &str = "Kept_";
 /// Sends the messages to a WebSocket endpoint. Returns all bytes received until [`KEPT`] has arrived.
 async fn read_socket(address: &str, path: &str, messages: Vec<Vec<u8>>) -> String {
     let stream = TcpStream::connect(address).await.unwrap();
-    let (mut socket, _) = client_async(format!("ws://{address}{path}"), stream).await.unwrap();
+    let (mut socket, _) = client_async(format!("ws://{address}{}", full_path(path)), stream).await.unwrap();
     for message in messages {
         socket.send(Frame::Binary(message.into())).await.unwrap();
     }
@@ -40,8 +41,9 @@ async fn read_socket(address: &str, path: &str, messages: Vec<Vec<u8>>) -> Strin
 /// Returns the responses of every endpoint that serves the document to this user, by endpoint.
 async fn read_everything(stage: &ServiceFixture, user: &TestUser, id: &str) -> Vec<(String, String)> {
     let formats = ["text", "markdown", "html", "csv", "tsv", "json", "raw", "yjs"];
-    let parts = ["comments", "comments?places=false", "conflicts", "charts", "versions", "versions/current"];
-    let paths = (formats.iter().flat_map(|it| [format!("?format={it}"), format!("/content?as={it}")])).chain(
+    let parts =
+        ["comments", "comments?places=false", "conflicts", "charts", "revisions", "revisions/current"];
+    let paths = (formats.iter().map(|it| format!("/content?as={it}"))).chain(
         parts.into_iter().chain(["values/A1:Z99?as=formulas", "excerpts/A1:Z99"]).map(|it| format!("/{it}")),
     );
     let read = |path| (user.try_request(&format!("GET /documents/{id}{path}"), Value::Null).body, path);
@@ -67,14 +69,14 @@ async fn read_everything(stage: &ServiceFixture, user: &TestUser, id: &str) -> V
 /// Checks a reader, a commenter, and the copy that a reader could make. Also checks that an editor still
 /// receives the `retained` markers.
 async fn assert_nothing_leaks(stage: &ServiceFixture, root: &TestUser, id: &str, retained: &[&str]) {
-    let copy = root.request(&format!("POST /copies/{id}"), json!({}))["id"].take();
+    let copy = root.request(&format!("POST /documents/{id}/copies"), json!({}))["id"].take();
     let [reader, commenter] = ["read", "comment"].map(|role| root.create_link(id, json!({ "role": role })));
     for (user, id) in [(&reader, id), (&commenter, id), (root, copy.as_str().unwrap())] {
         for (path, body) in read_everything(stage, user, id).await {
             assert_no_marker(&path, &body);
         }
     }
-    for thread in root.list_field(&format!("/documents/{id}/comments"), "threads", "id") {
+    for thread in root.list_field(&format!("/documents/{id}/comments"), "id") {
         let reply = json!({ "do": "reply", "thread": thread, "text": "Why?" });
         assert_no_marker(
             "a reply",
@@ -95,16 +97,17 @@ fn assert_no_marker(source: &str, body: &str) {
 async fn reader_receives_nothing_that_was_deleted_from_a_spreadsheet() {
     let (stage, root) = start_fixture(&[]);
     root.request("POST /documents", json!({ "kind": "sheet", "id": "pay" }));
-    let edit = |commands: Value| root.request("POST /documents/pay/edits", commands);
+    let edit =
+        |commands: Value| root.request("POST /documents/pay/commands", json!({ "commands": commands }));
     let fill = |sheet: &str, cell: &str, place: &str| {
         let marker = |kind: &str| format!("{GONE}{place}_{kind}");
         let mut commands = json!([
-            { "do": "type", "at": cell, "text": marker("old") },
-            { "do": "type", "at": cell, "text": format!("=\"{}\"", marker("formula")) },
-            { "do": "note", "at": cell, "text": marker("note") },
+            { "do": "type", "cell": cell, "text": marker("old") },
+            { "do": "type", "cell": cell, "text": format!("=\"{}\"", marker("formula")) },
+            { "do": "note", "cell": cell, "text": marker("note") },
             { "do": "choices", "range": cell, "source": marker("choice") },
-            { "do": "add_rule", "range": cell, "test": "equal", "values": [marker("rule")], "style": {} },
-            { "do": "format", "range": cell, "change": { "number": format!("0\"{}\"", marker("format")) } },
+            { "do": "add_rule", "range": cell, "test": "equal", "operands": [marker("rule")], "style": {} },
+            { "do": "format", "range": cell, "style": { "number_format": format!("0\"{}\"", marker("format")) } },
         ]);
         commands.as_array_mut().unwrap().iter_mut().for_each(|command| command["sheet"] = json!(sheet));
         edit(commands);
@@ -115,13 +118,13 @@ async fn reader_receives_nothing_that_was_deleted_from_a_spreadsheet() {
         { "do": "set_values", "range": "A1", "values": [["Kept_1"], ["Kept_hidden"], ["Gone_cleared"], ["Gone_replaced"]] },
         { "do": "hide", "range": "A2", "axis": "rows" },
         { "do": "define_name", "name": "Gone_name", "formula": "=\"Gone_definition\"" },
-        { "do": "note", "at": "A1", "text": "Gone_note" },
+        { "do": "note", "cell": "A1", "text": "Gone_note" },
         { "do": "add_sheet" },
         { "do": "rename_sheet", "sheet": "Sheet2", "name": "Gone_sheet" },
         { "do": "set_values", "sheet": "Gone_sheet", "range": "A1", "values": [["Gone_header", 1], ["b", 2]] },
         { "do": "insert_chart", "sheet": "Gone_sheet", "range": "A1:B2" },
     ]));
-    let address = root.get("/documents/pay/charts")["charts"][0]["address"].take();
+    let address = root.get("/documents/pay/charts")["data"][0]["address"].take();
     let chart = address.as_str().unwrap().rsplit(['/', '=']).next();
     edit(json!([{ "do": "change_chart", "sheet": "Gone_sheet", "chart": chart, "title": "Gone_chart" }]));
     fill("Sheet1", "B6", "row");
@@ -130,7 +133,7 @@ async fn reader_receives_nothing_that_was_deleted_from_a_spreadsheet() {
     let (version, mut offline) = (root.name_version("pay", "Before"), SheetDocument::new(7).unwrap());
     edit(json!([
         { "do": "clear", "range": "A3" },
-        { "do": "type", "at": "A4", "text": "new" },
+        { "do": "type", "cell": "A4", "text": "new" },
         { "do": "define_name", "name": "Gone_name", "formula": "" },
         { "do": "delete_notes", "range": "A1" },
         { "do": "delete", "range": "B6", "axis": "rows" },
@@ -159,8 +162,8 @@ async fn reader_receives_nothing_that_was_deleted_from_a_spreadsheet() {
 
     let retained = ["Gone_row_note", "Gone_column_rule", "Gone_sheet_choice", "Gone_conflict", "Gone_chart"];
     assert_nothing_leaks(&stage, &root, "pay", &retained).await;
-    let copy = root.request("POST /copies/pay", json!({}))["id"].take();
-    let export = |user: &TestUser, id: &str| user.get(&format!("/documents/{id}?format=raw"));
+    let copy = root.request("POST /documents/pay/copies", json!({}))["id"].take();
+    let export = |user: &TestUser, id: &str| user.get(&format!("/documents/{id}/content?as=raw"));
     assert_eq!(export(&root, copy.as_str().unwrap()), export(&root, "pay"));
     root.request(&format!("POST {version}/restore"), Value::Null);
     assert!(export(&reader, "pay").to_string().contains("Gone_row_formula"));
@@ -183,15 +186,18 @@ async fn reader_receives_nothing_that_was_deleted_from_a_text_document() {
     }
     root.request(&format!("POST /documents/{id}/comments"), json!({ "do": "accept", "thread": "c13" }));
     for text in ["Gone_context", "Gone_quote", "Gone_changed"] {
-        root.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "delete", "find": text }]));
+        root.request(
+            &format!("POST /documents/{id}/commands"),
+            json!({ "commands": [{ "do": "delete", "find": text }] }),
+        );
     }
     assert_nothing_leaks(&stage, &root, &id, &["Gone_context", "Gone_quote"]).await;
     assert_eq!(
-        reader.get(&format!("/documents/{id}/comments"))["threads"][0]["anchor"]["text"]["quote"],
+        reader.get(&format!("/documents/{id}/comments"))["data"][0]["anchor"]["text"]["quote"],
         "Kept_2"
     );
 
-    let resumed = format!("{events}&last_event_id={}", first["id"].as_str().unwrap());
+    let resumed = format!("{events}&base={}", first["revision"].as_str().unwrap());
     assert_no_marker("a resumed event stream", &read_socket(&stage.address(), &resumed, Vec::new()).await);
 }
 
@@ -203,8 +209,7 @@ fn deleting_a_document_forever_removes_its_subdocuments() {
     for id in ids {
         root.request("POST /documents", json!({ "kind": "text", "id": id.replace("%2F", "/") }));
     }
-    let statuses =
-        || ids.map(|id| root.try_request(&format!("GET /documents/{id}?format=info"), Value::Null).status);
+    let statuses = || ids.map(|id| root.try_request(&format!("GET /documents/{id}"), Value::Null).status);
     root.request("DELETE /documents/plan", Value::Null);
     assert_eq!(statuses(), [404, 200, 200, 200]);
     root.request("DELETE /trash/plan", Value::Null);

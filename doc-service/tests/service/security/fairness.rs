@@ -4,6 +4,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 
 use rustidocs_runtime::fs::read_to_string;
+use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::testing::{Cluster, Process, binary, ports, wait};
 use serde_json::{Value, json};
 use shared::limits::{
@@ -49,6 +50,7 @@ fn read_until(socket: &mut TcpStream, words: &str) {
 
 fn websocket(address: &str, path: &str) -> TcpStream {
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13";
+    let path = full_path(path);
     let key = "sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==";
     let mut socket =
         connect(address, &format!("GET {path} HTTP/1.1\r\nhost: a\r\n{upgrade}\r\n{key}\r\n\r\n"));
@@ -107,11 +109,17 @@ fn one_user_cannot_prevent_other_users_from_uploading() {
     let stage = setup();
     let address = stage.address();
     send_request(&address, "POST", "/documents", Some(json!({ "kind": "text", "id": "plan" })));
-    let link = send_request(&address, "POST", "/links/plan", Some(json!({ "role": "write" }))).json();
-    send_request(&address, "DELETE", &format!("/links/plan?link={}", link["id"].as_str().unwrap()), None);
+    let link =
+        send_request(&address, "POST", "/documents/plan/links", Some(json!({ "role": "write" }))).json();
+    send_request(
+        &address,
+        "DELETE",
+        &format!("/documents/plan/links/{}", link["id"].as_str().unwrap()),
+        None,
+    );
     let begin = |token: &str| {
         let head = format!("host: a\r\nauthorization: Bearer {token}\r\ncontent-length: 9\r\n\r\n");
-        let begin = |_| connect(&address, &format!("POST /files?id=plan HTTP/1.1\r\n{head}"));
+        let begin = |_| connect(&address, &format!("POST /api/v1/imports?id=plan HTTP/1.1\r\n{head}"));
         (0..FILES_HELD_MAX).map(begin).collect::<Vec<_>>()
     };
     let _writers = begin(&token(json!({ "document": "plan", "role": "write" })));
@@ -122,7 +130,7 @@ fn one_user_cannot_prevent_other_users_from_uploading() {
     for mut revoked in begin(link["address"].as_str().unwrap().split_once('#').unwrap().1) {
         read_until(&mut revoked, "401 Unauthorized");
     }
-    assert_eq!(send_request(&address, "POST", "/files", Some(json!(7))).status, 201);
+    assert_eq!(send_request(&address, "POST", "/imports", Some(json!(7))).status, 201);
 }
 
 #[test]
@@ -135,7 +143,7 @@ fn memory_and_logging_are_capped_for_anonymous_clients() {
         line.trim_end_matches("kB").trim().parse::<usize>().unwrap()
     };
     let (memory_before, log_before) = (peak_kb(), service.log().len());
-    let paths = ["/hocuspocus", "/ws/notes", "/sheets/budget", "/nowhere"].iter().cycle().take(200);
+    let paths = ["/hocuspocus", "/ws/notes", "/documents/budget/view", "/nowhere"].iter().cycle().take(200);
     let sockets: Vec<TcpStream> = std::thread::scope(|threads| {
         let address = &address;
         let begun: Vec<_> =

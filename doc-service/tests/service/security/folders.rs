@@ -27,7 +27,7 @@ async fn documents_inherit_from_nested_folders_across_renames() {
         assert_eq!(roles(&top), json!(["admin", "admin", null]));
     };
     check();
-    assert_eq!(cleo.list_field("/documents?view=shared", "documents", "id").len(), 2);
+    assert_eq!(cleo.list_field("/documents?view=shared", "id").len(), 2);
 
     // An editor can reorganize a folder, but not change who has access.
     ben.request(&format!("PATCH /documents/{old}"), json!({ "folder": "Work/2026/June" }));
@@ -36,8 +36,8 @@ async fn documents_inherit_from_nested_folders_across_renames() {
     assert_eq!(ben.status("PUT /folders/Work/Drafts", json!({ "owner": ben.id })), 403);
     ana.request("PATCH /folders/Work", json!({ "path": "Archive / Work" }));
     check();
-    assert_eq!(cleo.list_field("/folders", "folders", "path"), ["Archive/Work/2026"]);
-    assert_eq!(ana.get(&format!("/documents/{old}?format=info"))["folder"], "Archive/Work/2026/June");
+    assert_eq!(cleo.list_field("/folders", "path"), ["Archive/Work/2026"]);
+    assert_eq!(ana.get(&format!("/documents/{old}"))["folder"], "Archive/Work/2026/June");
 
     let mut tab = ben.open(&old).await;
     ana.request("PATCH /folders/Archive/Work/2026", json!({ "path": "2026" }));
@@ -62,7 +62,7 @@ fn folder_name_alone_never_shares_a_document() {
     assert_eq!(eve.status("PATCH /folders/Private", json!({ "path": "Bait/Loot" })), 403);
 
     let guest = eve.create_link(&create_in(&eve, "Drafts"), json!({ "role": "write" }));
-    let draft = guest.list_field("/documents", "documents", "id").remove(0);
+    let draft = guest.list_field("/documents", "id").remove(0);
     assert_eq!(
         guest.status(&format!("PATCH /documents/{}", draft.as_str().unwrap()), json!({ "folder": "Bait" })),
         403

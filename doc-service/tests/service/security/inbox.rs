@@ -28,17 +28,20 @@ fn members_are_notified_in_their_inbox_and_by_email() {
         assert_eq!([&mail["to"], &mail["subject"]], ["ben@team.example", subject]);
         mail["text"].as_str().unwrap().to_owned()
     };
-    let inbox = |user: &TestUser| user.list_field("/inbox", "items", "kind");
+    let inbox = |user: &TestUser| user.list_field("/inbox", "kind");
 
     // A request reveals nothing about the document, and a mention does not reach a member without access.
     let id = ana.create_text("Año", "plan");
     let comments = format!("POST /documents/{id}/comments");
     ana.request(&comments, json!({ "do": "add", "find": "plan", "text": "@Ben secret" }));
     for document in [&id[..], "missing", &id] {
-        assert_eq!(ben.status(&format!("POST /requests/{document}"), json!({ "role": "comment" })), 204);
+        assert_eq!(
+            ben.status(&format!("POST /documents/{document}/access-requests"), json!({ "role": "comment" })),
+            204
+        );
     }
     assert_eq!((inbox(&ana), inbox(&ben)), (vec![json!("access_request")], vec![]));
-    let item = ana.list_field("/inbox", "items", "id")[0].as_str().unwrap().to_owned();
+    let item = ana.list_field("/inbox", "id")[0].as_str().unwrap().to_owned();
     assert_eq!(ben.status(&format!("POST /inbox/{item}/grant"), NULL), 404);
     ana.request(&format!("POST /inbox/{item}/grant"), NULL);
     assert_eq!(ben.role(&id), "comment");
@@ -68,8 +71,8 @@ fn members_are_notified_in_their_inbox_and_by_email() {
 fn member_is_warned_before_their_last_session_ends() {
     let (stage, root) = start_fixture(&[]);
     let mut ana = root.add_member("Ana", "write");
-    assert_eq!(ana.get("/inbox")["items"], json!([]));
-    let session = ana.list_field(&format!("/members/{}/sessions", ana.id), "sessions", "id").remove(0);
+    assert_eq!(ana.get("/inbox")["data"], json!([]));
+    let session = ana.list_field(&format!("/members/{}/sessions", ana.id), "id").remove(0);
     let end = seconds_from_now(3_600);
     let key = "docs:members";
     let record = json!({ "is_invitation": false, "expires": end, "by": null }).to_string();
@@ -77,7 +80,7 @@ fn member_is_warned_before_their_last_session_ends() {
     stage.cluster.node(stage.cluster.owner_of(key)).connect().call(&["HSET", key, &field, &record]);
     let claims = json!({ "workspace": "default", "role": "write", "sub": ana.id, "rustidocs_pass": session, "exp": end });
     ana.token = token(claims);
-    assert_eq!(ana.list_field("/inbox", "items", "kind"), ["session_ending"]);
+    assert_eq!(ana.list_field("/inbox", "kind"), ["session_ending"]);
     ana.sign_in_as(&ana.id);
-    assert_eq!(ana.get("/inbox")["items"], json!([]));
+    assert_eq!(ana.get("/inbox")["data"], json!([]));
 }

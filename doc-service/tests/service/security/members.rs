@@ -9,13 +9,13 @@ use shared::limits::SESSION_DAYS;
 use crate::support::fixture::start_service_on;
 use crate::support::http::{TestResponse, send};
 use crate::support::team::{TestUser, start_fixture};
-use crate::support::tokens::{seconds_from_now, write_keys};
+use crate::support::tokens::{seconds_from_now, unix_seconds, write_keys};
 use crate::support::yjs::Yjs;
 
 const NULL: Value = Value::Null;
 
 fn role(user: &TestUser, id: &str) -> Value {
-    user.try_request(&format!("GET /access?document={id}"), NULL).json()["role"].take()
+    user.try_request(&format!("GET /documents/{id}/access"), NULL).json()["role"].take()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -48,11 +48,11 @@ async fn removed_member_is_disconnected_within_two_seconds() {
         [401; 3]
     );
     assert_eq!(root.read(&id), "text");
-    let actions = root.list_field("/audit", "entries", "action");
+    let actions = root.list_field("/audit", "action");
     for action in ["invited", "signed_in", "shared", "removed_member", "exported"] {
         assert!(actions.contains(&json!(action)), "{action}: {actions:?}");
     }
-    assert_eq!(root.get("/audit")["entries"][0]["from"], "127.0.0.1");
+    assert_eq!(root.get("/audit")["data"][0]["from"], "127.0.0.1");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,7 +63,7 @@ async fn link_cannot_grant_more_access_than_its_creator_has() {
     let id = ana.create_text("Plan", "text");
     let share = |workspace: Value, people: Value| {
         ana.request(
-            &format!("PUT /sharing/{id}"),
+            &format!("PUT /documents/{id}/sharing"),
             json!({ "owner": ana.id, "workspace": workspace, "people": people }),
         );
     };
@@ -77,9 +77,9 @@ async fn link_cannot_grant_more_access_than_its_creator_has() {
     share(NULL, json!({}));
     assert_eq!((open.wait_closed().await.code, role(&guest, &id)), (4403, NULL));
 
-    let short = ana.create_link(&id, json!({ "role": "admin", "expires": "1h" }));
-    let endless = short.request(&format!("POST /links/{id}"), json!({ "role": "read" }));
-    assert!(endless["expires"].as_i64().unwrap() <= seconds_from_now(3_600), "{endless}");
+    let short = ana.create_link(&id, json!({ "role": "admin", "expires_in": "1h" }));
+    let endless = short.request(&format!("POST /documents/{id}/links"), json!({ "role": "read" }));
+    assert!(unix_seconds(&endless["expires"]) <= seconds_from_now(3_600), "{endless}");
 }
 
 #[test]
@@ -99,13 +99,10 @@ fn administrator_cannot_stay_in_another_account_after_removal() {
     let status = |user: &TestUser| user.try_request("GET /documents", NULL).status;
     let (as_ana, _own_device) = (eve.sign_in_as(&ana.id), ben.sign_in_as(&ben.id));
     assert_eq!([&ana, &as_ana, &ben].map(status), [401, 200, 200]);
-    assert!(
-        root.list_field("/audit", "entries", "detail")
-            .contains(&json!("account recovery by an administrator"))
-    );
+    assert!(root.list_field("/audit", "detail").contains(&json!("account recovery by an administrator")));
     let (second_device, as_ben) = (as_ana.sign_in_as(&ana.id), as_ana.sign_in_as(&ben.id));
     root.invite("Dora", "admin");
-    let members = root.get("/members")["members"].take();
+    let members = root.get("/members")["data"].take();
     let dora = members.as_array().unwrap().iter().find(|it| it["name"] == "Dora").unwrap();
     let as_dora = eve.sign_in_as(dora["id"].as_str().unwrap());
     let id = root.create_text("Plan", "text");
@@ -114,7 +111,7 @@ fn administrator_cannot_stay_in_another_account_after_removal() {
     assert_eq!(guest.role(&id), "write");
     root.request(&format!("DELETE /members/{}", eve.id), NULL);
     assert_eq!([&as_ana, &second_device, &as_ben, &as_dora, &carl].map(status), [401, 401, 401, 401, 200]);
-    assert_eq!([guest.role(&id), root.get("/webhooks")["webhooks"].take()], [NULL, json!([])]);
+    assert_eq!([guest.role(&id), root.get("/webhooks")["data"].take()], [NULL, json!([])]);
 }
 
 #[test]
@@ -153,12 +150,12 @@ fn browser_manages_accounts_folders_and_access_requests() {
 
     let ben = root.add_member("Ben", "write");
     let id = root.create_text("Pay", "text");
-    root.request(&format!("PUT /sharing/{id}"), json!({ "owner": "" }));
+    root.request(&format!("PUT /documents/{id}/sharing"), json!({ "owner": "" }));
     assert_eq!(browser.call("shareFolder", json!({})), json!([]));
-    assert_eq!(ben.list_field("/documents?folder=Archive/Work", "documents", "role"), ["write"; 2]);
+    assert_eq!(ben.list_field("/documents?folder=Archive/Work", "role"), ["write"; 2]);
     let (_, cleo) = root.invite("Cleo", "write");
     assert_eq!(browser.call("requestAccess", json!({ "cleo": cleo, "id": id })), json!([]));
-    let members = root.get("/members")["members"].take();
+    let members = root.get("/members")["data"].take();
     let budget =
         |name: &str| &members.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap()["budget"];
     assert_eq!([&budget("Mal")["storage_mib"], &budget("Ben")["storage_mib"]], [64, 512]);
@@ -230,11 +227,11 @@ fn token_shapes_of_common_identity_providers_are_supported() {
     let mut user = root.clone();
     user.token = provider.call("signIn", request.clone())["token"].as_str().unwrap().to_owned();
     let access = user.get("/access");
-    let (id, expires) = (access["member"].as_str().unwrap(), access["expires"].as_i64().unwrap());
+    let (id, expires) = (access["member"].as_str().unwrap(), unix_seconds(&access["expires"]));
     wait::until("a new session would expire later", || {
         seconds_from_now(SESSION_DAYS as i64 * 86_400) > expires
     });
-    assert_eq!(user.sign_in_as(id).get("/access")["expires"], expires);
+    assert_eq!(user.sign_in_as(id).get("/access")["expires"], access["expires"]);
     root.request(&format!("PATCH /members/{id}"), json!({ "suspended": true }));
     assert!(provider.call("signIn", request).to_string().contains("is suspended"));
 }
@@ -246,7 +243,7 @@ fn sessions_can_be_listed_and_ended() {
     let (phone, path) = (laptop.sign_in_as(&laptop.id), format!("/members/{}/sessions", laptop.id));
     let invitation =
         phone.request(&format!("POST /members/{}/invitations", phone.id), NULL)["address"].take();
-    let mut sessions = laptop.get(&path)["sessions"].as_array().unwrap().clone();
+    let mut sessions = laptop.get(&path)["data"].as_array().unwrap().clone();
     sessions.sort_by_key(|session| session["current"] == true);
     assert_eq!((sessions.len(), &sessions[0]["from"]), (2, &json!("127.0.0.1")));
     let status = |user: &TestUser| user.try_request("GET /documents", NULL).status;
@@ -288,9 +285,9 @@ fn removal_transfers_documents_and_stops_webhooks() {
     assert_eq!(ana.try_request(&format!("DELETE /members/{0}?new_owner={0}", eve.id), NULL).status, 409);
     ana.request(&format!("DELETE /members/{}?new_owner={}", eve.id, ben.id), NULL);
     assert_eq!(role(&ben, &id), "admin");
-    assert_eq!(root.list_field("/webhooks", "webhooks", "by_member"), [&ana.id[..]]);
+    assert_eq!(root.list_field("/webhooks", "by_member"), [&ana.id[..]]);
     ana.request(&format!("DELETE /members/{}", ben.id), NULL);
-    assert_eq!(root.get(&format!("/documents/{id}?format=info"))["sharing"]["owner"], ana.id);
+    assert_eq!(root.get(&format!("/documents/{id}"))["sharing"]["owner"], ana.id);
 }
 
 #[test]
@@ -300,7 +297,7 @@ fn api_token_can_be_listed_and_revoked() {
     let mut program = root.clone();
     program.token = issued["token"].as_str().unwrap().to_owned();
     let id = program.create_text("Orders", "tea");
-    assert_eq!(root.list_field("/members", "members", "state"), ["program"]);
+    assert_eq!(root.list_field("/members", "state"), ["program"]);
     root.request(&format!("DELETE /members/{}", issued["member"]["id"].as_str().unwrap()), NULL);
     assert_eq!(program.try_request(&format!("GET /documents/{id}"), NULL).status, 401);
 }
@@ -315,11 +312,14 @@ fn session_cookie_is_same_origin_only() {
     let TestResponse { head, body, .. } = join();
     let line = head.lines().find_map(|line| line.strip_prefix("set-cookie: rustidocs_session")).unwrap();
     assert!(
-        line.contains("HttpOnly") && line.contains("SameSite=Lax") && !body.contains("eyJ"),
+        line.contains("HttpOnly")
+            && line.contains("; Path=/;")
+            && line.contains("SameSite=Lax")
+            && !body.contains("eyJ"),
         "{head}{body}"
     );
     assert_eq!(join().status, 401);
-    assert_eq!(root.get("/audit")["entries"][0]["action"], "sign_in_failed");
+    assert_eq!(root.get("/audit")["data"][0]["action"], "sign_in_failed");
 
     let cookie = format!("rustidocs_session{}", line.split(';').next().unwrap());
     let ask = |method, path, header| {
@@ -351,7 +351,7 @@ fn users_sign_in_with_identity_provider() {
         "Sign-in failed: eve@else.example has not been invited: contact an administrator.\n"
     );
     root.request(
-        &format!("DELETE /members/{}", root.list_field("/members", "members", "id")[0].as_str().unwrap()),
+        &format!("DELETE /members/{}", root.list_field("/members", "id")[0].as_str().unwrap()),
         NULL,
     );
     assert_eq!(sign_in("ana@team.example"), "Sign-in failed: ana was removed.\n");

@@ -48,7 +48,7 @@ fn roll_back(cluster: &Cluster, key: &str, fields: &[String]) {
 }
 
 fn can_read(user: &TestUser, id: &str) -> bool {
-    let response = user.try_request(&format!("GET /documents/{id}?format=info"), NULL);
+    let response = user.try_request(&format!("GET /documents/{id}"), NULL);
     assert!(response.status < 500, "{response:?}");
     response.status == 200
 }
@@ -98,14 +98,14 @@ fn nobody_can_read_more_than_was_intended() {
                 let workspace = document.is_shared_with_all.then_some("read");
                 let sharing =
                     json!({ "owner": members[document.owner].id, "people": people, "workspace": workspace });
-                root.request(&format!("PUT /sharing/{id}"), sharing);
+                root.request(&format!("PUT /documents/{id}/sharing"), sharing);
             }
             6..8 => document.guests.push((root.create_link(&id, json!({ "role": "read" })), true)),
             8..11 => {
                 if let Some((guest, is_valid)) =
                     document.guests.iter_mut().find(|(guest, _)| can_read(guest, &id))
                 {
-                    root.request(&format!("DELETE /links/{id}?link={}", guest.id), NULL);
+                    root.request(&format!("DELETE /documents/{id}/links/{}", guest.id), NULL);
                     *is_valid = false;
                 }
             }
@@ -216,7 +216,7 @@ fn lowered_roles_do_not_return_after_a_rollback() {
     let past =
         ["docs:members".to_owned(), keys(&id)[1].clone()].map(|key| (read_hash(&stage.cluster, &key), key));
     root.request(&format!("PATCH /members/{}", ana.id), json!({ "role": "read" }));
-    root.request(&format!("PATCH /links/{id}?link={}", guest.id), json!({ "role": "read" }));
+    root.request(&format!("PATCH /documents/{id}/links/{}", guest.id), json!({ "role": "read" }));
     assert_eq!([ana.role(&id), guest.role(&id)], ["read"; 2]);
     past.iter().for_each(|(fields, key)| roll_back(&stage.cluster, key, fields));
     assert_eq!([ana.role(&id), guest.role(&id)], [NULL; 2]);

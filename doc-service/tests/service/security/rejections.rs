@@ -146,7 +146,7 @@ fn insufficient_token_cases() -> Vec<RejectionCase> {
             403,
             not_for_this,
         ),
-        row("the role elsewhere", "GET /access?document=plan", &read, None, 403, not_for_this),
+        row("the role elsewhere", "GET /documents/plan/access", &read, None, 403, not_for_this),
         row("the role in the list", "GET /access", &read, None, 403, not_for_this),
         row("a reader renames", "PATCH /documents/notes", &read, title.clone(), 403, "write role"),
         row("a writer renames another", "PATCH /documents/plan", &write, title, 403, not_for_this),
@@ -164,12 +164,33 @@ fn insufficient_token_cases() -> Vec<RejectionCase> {
             403,
             not_for_this,
         ),
-        row("a writer lists links", "GET /links/notes", &write, None, 403, "admin role"),
-        row("a writer makes a link", "POST /links/notes", &write, link.clone(), 403, "admin role"),
-        row("a writer changes a link", "PATCH /links/notes?link=x", &write, link.clone(), 403, "admin role"),
-        row("a writer revokes a link", "DELETE /links/notes?link=x", &write, None, 403, "admin role"),
-        row("a link to another document", "POST /links/plan", &notes_admin, link.clone(), 403, not_for_this),
-        row("a link to another workspace", "POST /links/notes", &team_admin, link, 403, not_for_this),
+        row("a writer lists links", "GET /documents/notes/links", &write, None, 403, "admin role"),
+        row("a writer makes a link", "POST /documents/notes/links", &write, link.clone(), 403, "admin role"),
+        row(
+            "a writer changes a link",
+            "PATCH /documents/notes/links/x",
+            &write,
+            link.clone(),
+            403,
+            "admin role",
+        ),
+        row("a writer revokes a link", "DELETE /documents/notes/links/x", &write, None, 403, "admin role"),
+        row(
+            "a link to another document",
+            "POST /documents/plan/links",
+            &notes_admin,
+            link.clone(),
+            403,
+            not_for_this,
+        ),
+        row(
+            "a link to another workspace",
+            "POST /documents/notes/links",
+            &team_admin,
+            link,
+            403,
+            not_for_this,
+        ),
         row("events of another", "GET /documents/plan/events", &read, None, 403, not_for_this),
         row("webhooks of a workspace", "GET /webhooks", &team_admin, None, 403, not_for_this),
         row("a webhook of a workspace", "POST /webhooks", &team_admin, hook.clone(), 403, not_for_this),
@@ -188,7 +209,8 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     let (read, write) = (grants("document", "notes", "read"), grants("document", "notes", "write"));
     let (owner, root) = (grants("document", "notes", "admin"), admin_token());
     let (name, person) = (json!({ "name": "x" }), json!({ "name": "x", "role": "admin" }));
-    let (mine, since) = (json!({ "owner": ben.id }), json!({ "author": {}, "since": 0 }));
+    let (mine, since) =
+        (json!({ "owner": ben.id }), json!({ "author": {}, "since": "1970-01-01T00:00:00Z" }));
     let (own, other) = (format!("/members/{}", ben.id), format!("/members/{}", rita.id));
     let (elsewhere, null) = ("does not grant access", Value::Null);
     let mut rows = Vec::new();
@@ -200,14 +222,13 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         }));
     };
     for (request, body) in [
-        ("GET /documents/notes/versions", &null),
-        ("POST /documents/notes/versions", &name),
-        ("GET /documents/notes/versions/current", &null),
-        ("GET /documents/notes/versions/current/changes", &null),
-        ("POST /documents/notes/versions/1-0/restore", &null),
+        ("GET /documents/notes/revisions", &null),
+        ("POST /documents/notes/revisions", &name),
+        ("GET /documents/notes/revisions/current", &null),
+        ("GET /documents/notes/revisions/current/changes", &null),
+        ("POST /documents/notes/revisions/1-0/restore", &null),
         ("POST /documents/notes/revert", &since),
         ("GET /documents/notes/conflicts", &null),
-        ("DELETE /documents/notes/pictures/a.png", &null),
     ] {
         add(request, body, &[(&read, 403, "write role"), (&rita.token, 403, "write role")]);
         add(
@@ -237,7 +258,13 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     ] {
         add(&request, body, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     }
-    add("DELETE /documents/notes/pictures/a.png", &null, &[(&write, 403, "admin role")]);
+    let not_admins = [&read, &rita.token, &write].map(|token| (token, 403, "admin role"));
+    add("DELETE /documents/notes/pictures/a.png", &null, &not_admins);
+    add(
+        "DELETE /documents/plan/pictures/a.png",
+        &null,
+        &[(&write, 403, elsewhere), (&ben.token, 403, elsewhere)],
+    );
     add("GET /trash/gone", &null, &[(&owner, 404, "your trash")]);
     add("GET /trash", &null, &[]);
     add("GET /members", &null, &[(&owner, 403, elsewhere)]);
@@ -261,15 +288,19 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         ("GET /inbox", &null),
         ("DELETE /inbox/x", &null),
         ("POST /inbox/x/grant", &null),
-        ("POST /requests/plan", &json!({ "role": "read" })),
+        ("POST /documents/plan/access-requests", &json!({ "role": "read" })),
     ] {
         add(request, body, &[(&root, 403, elsewhere), (&owner, 403, elsewhere)]);
     }
-    add("PUT /sharing/notes", &mine, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
-    add("PUT /sharing/notes", &json!({ "owner": "x" }), &[(&root, 400, "not found")]);
+    add("PUT /documents/notes/sharing", &mine, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
+    add("PUT /documents/notes/sharing", &json!({ "owner": "x" }), &[(&root, 400, "not found")]);
     add("DELETE /session", &null, &[(&root, 409, "not a session")]);
-    add("POST /copies/notes", &json!({}), &[(&rita.token, 403, "write role"), (&write, 403, elsewhere)]);
-    for request in ["PUT /stars/plan", "DELETE /stars/plan", "PUT /recent/plan"] {
+    add(
+        "POST /documents/notes/copies",
+        &json!({}),
+        &[(&rita.token, 403, "write role"), (&write, 403, elsewhere)],
+    );
+    for request in ["PUT /documents/plan/star", "DELETE /documents/plan/star", "PUT /documents/plan/recent"] {
         add(request, &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
     }
     rows
@@ -286,7 +317,7 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
     let mut rows = vec![
         row(
             "an unknown role",
-            "POST /links/notes",
+            "POST /documents/notes/links",
             &admin_token(),
             link(json!({ "role": "owner" })),
             400,
@@ -294,15 +325,15 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
         ),
         row(
             "a time without an end",
-            "POST /links/notes",
+            "POST /documents/notes/links",
             &admin_token(),
-            link(json!({ "role": "read", "expires": "soon" })),
+            link(json!({ "role": "read", "expires_in": "soon" })),
             400,
             "expected a duration",
         ),
         row(
             "a name of two lines",
-            "POST /links/notes",
+            "POST /documents/notes/links",
             &admin_token(),
             link(json!({ "role": "read", "name": "a\nb" })),
             400,
@@ -310,7 +341,7 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
         ),
         row(
             "an unknown field",
-            "POST /links/notes",
+            "POST /documents/notes/links",
             &admin_token(),
             link(json!({ "role": "read", "until": "7d" })),
             400,
@@ -318,16 +349,16 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
         ),
         row(
             "a link to nothing",
-            "POST /links/nothing",
+            "POST /documents/nothing/links",
             &admin_token(),
             link(json!({ "role": "read" })),
             404,
             "not found",
         ),
-        row("no such link", "DELETE /links/notes?link=x", &admin_token(), None, 404, "link not found"),
+        row("no such link", "DELETE /documents/notes/links/x", &admin_token(), None, 404, "link not found"),
         row(
             "no such link to change",
-            "PATCH /links/notes?link=x",
+            "PATCH /documents/notes/links/x",
             &admin_token(),
             link(json!({ "role": "read" })),
             404,
@@ -368,12 +399,16 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
 fn state(stage: &ServiceFixture) -> Vec<Value> {
     let (address, bearer) = (stage.address(), format!("Bearer {}", admin_token()));
     let read = |path: &str| send(&address, "GET", path, &[("authorization", &bearer)], None).json();
-    let mut state: Vec<Value> =
-        ["/documents", "/documents?workspace=team", "/documents/notes", "/documents/plan"]
-            .into_iter()
-            .chain(["/links/notes", "/links/plan", "/members", "/trash"])
-            .map(read)
-            .collect();
+    let mut state: Vec<Value> = [
+        "/documents",
+        "/documents?workspace=team",
+        "/documents/notes/content?as=raw",
+        "/documents/plan/content?as=raw",
+    ]
+    .into_iter()
+    .chain(["/documents/notes/links", "/documents/plan/links", "/members", "/trash"])
+    .map(read)
+    .collect();
     let mut keys: Vec<String> = Vec::new();
     for node in 0..3 {
         let names = stage.cluster.node(node).connect().call(&["KEYS", "doc*"]).into_elements().unwrap();
@@ -409,8 +444,8 @@ async fn setup() -> (ServiceFixture, String) {
     }
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
     assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
-    let link = ask("POST", "/links/notes", json!({ "role": "admin" })).json();
-    let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());
+    let link = ask("POST", "/documents/notes/links", json!({ "role": "admin" })).json();
+    let path = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &path, json!({})).status, 204);
     let revoked = link["address"].as_str().unwrap().split_once('#').unwrap().1.to_owned();
     wait::until("everything is saved", || {

@@ -1,5 +1,5 @@
-//! A simulated web client for spreadsheets. It implements the `/sheets/ID` protocol and records the updates
-//! that it receives.
+//! A simulated web client for spreadsheets. It implements the `/documents/ID/view` protocol and records the
+//! updates that it receives.
 
 use std::collections::BTreeMap;
 
@@ -47,10 +47,12 @@ impl Browser {
         browser
     }
 
-    /// Connects without sending anything.
+    /// Connects without sending anything. The id can be followed by a query.
     pub(crate) async fn connect(address: &str, id: &str) -> Browser {
+        let (id, query) = id.split_once('?').unwrap_or((id, ""));
         let socket = TcpStream::connect(address).await.unwrap();
-        let (socket, _) = client_async(format!("ws://{address}/sheets/{id}"), socket).await.unwrap();
+        let (socket, _) =
+            client_async(format!("ws://{address}/api/v1/documents/{id}/view?{query}"), socket).await.unwrap();
         let (made, cells, latest, notes) = Default::default();
         Browser { socket, made, cells, latest, notes }
     }
@@ -80,7 +82,7 @@ impl Browser {
 
     /// Types into a cell.
     pub(crate) async fn type_into(&mut self, cell: &str, text: &str) -> u64 {
-        self.perform(json!({ "do": "type", "at": at(cell), "text": text })).await
+        self.perform(json!({ "do": "type", "cell": at(cell), "text": text })).await
     }
 
     /// Selects cells.

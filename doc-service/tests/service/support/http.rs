@@ -1,8 +1,9 @@
-//! HTTP requests and responses.
+//! HTTP requests and responses. Paths are given without the API's prefix.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::testing::transcript::RecordedStream;
 use rustidocs_runtime::testing::{Service, wait};
 use serde_json::Value;
@@ -30,7 +31,7 @@ impl TestResponse {
 
     /// Returns the error message. The response must be an error.
     pub(crate) fn error(&self) -> String {
-        self.json()["error"].as_str().unwrap_or_else(|| panic!("expected an error: {self:?}")).to_owned()
+        self.json()["detail"].as_str().unwrap_or_else(|| panic!("expected an error: {self:?}")).to_owned()
     }
 }
 
@@ -61,6 +62,7 @@ pub(crate) fn send_text(
     let defaults = [("content-type", "application/json"), ("host", address)];
     let defaults = defaults.iter().filter(|(default, _)| headers.iter().all(|(name, _)| name != default));
     let length = body.len();
+    let path = full_path(path);
     let mut request =
         format!("{method} {path} HTTP/1.1\r\nconnection: close\r\ncontent-length: {length}\r\n");
     defaults.chain(headers).for_each(|(name, value)| request.push_str(&format!("{name}: {value}\r\n")));

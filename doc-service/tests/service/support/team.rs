@@ -68,7 +68,7 @@ impl TestUser {
 
     /// Returns this user's role for a document, or `null`.
     pub(crate) fn role(&self, id: &str) -> Value {
-        self.try_request(&format!("GET /access?document={id}"), Value::Null).json()["role"].clone()
+        self.try_request(&format!("GET /documents/{id}/access"), Value::Null).json()["role"].clone()
     }
 
     /// Sends a request that must succeed. Returns the response body as JSON, falling back to plain text.
@@ -84,10 +84,10 @@ impl TestUser {
         self.request(&format!("GET {path}"), Value::Null)
     }
 
-    /// Returns one field from each element of a list in the response.
+    /// Returns one field from each item on the first page of a list.
     #[track_caller]
-    pub(crate) fn list_field(&self, path: &str, list: &str, field: &str) -> Vec<Value> {
-        self.get(path)[list].as_array().unwrap().iter().map(|element| element[field].clone()).collect()
+    pub(crate) fn list_field(&self, path: &str, field: &str) -> Vec<Value> {
+        self.get(path)["data"].as_array().unwrap().iter().map(|element| element[field].clone()).collect()
     }
 
     /// Creates a text document and returns its id.
@@ -103,7 +103,10 @@ impl TestUser {
 
     #[track_caller]
     pub(crate) fn append(&self, id: &str, text: &str) {
-        self.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "append", "text": text }]));
+        self.request(
+            &format!("POST /documents/{id}/commands"),
+            json!({ "commands": [{ "do": "append", "text": text }] }),
+        );
     }
 
     #[track_caller]
@@ -113,8 +116,8 @@ impl TestUser {
 
     /// Creates a named version and returns its path.
     pub(crate) fn name_version(&self, id: &str, name: &str) -> String {
-        let version = self.request(&format!("POST /documents/{id}/versions"), json!({ "name": name }));
-        format!("/documents/{id}/versions/{}", version["id"].as_str().unwrap())
+        let version = self.request(&format!("POST /documents/{id}/revisions"), json!({ "name": name }));
+        format!("/documents/{id}/revisions/{}", version["revision"].as_str().unwrap())
     }
 
     /// Invites a user. Returns their id and the invitation token.
@@ -142,7 +145,7 @@ impl TestUser {
     /// Creates a share link and returns a guest user who authenticates with it.
     #[track_caller]
     pub(crate) fn create_link(&self, id: &str, link: Value) -> TestUser {
-        let link = self.request(&format!("POST /links/{id}"), link);
+        let link = self.request(&format!("POST /documents/{id}/links"), link);
         let token = link["address"].as_str().unwrap().split_once('#').unwrap().1.to_owned();
         TestUser { id: link["id"].as_str().unwrap().to_owned(), token, ..self.clone() }
     }

@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use ring::hmac;
 use ring::signature::{Ed25519KeyPair, KeyPair};
+use rustidocs_document::api::Timestamp;
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 
@@ -64,4 +65,11 @@ pub(crate) fn seconds_from_now(seconds: i64) -> i64 {
 
 fn key_pair(seed: u8) -> Ed25519KeyPair {
     Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap()
+}
+
+/// Converts an RFC 3339 time from a response to a Unix timestamp.
+#[track_caller]
+pub(crate) fn unix_seconds(time: &Value) -> i64 {
+    let time: Timestamp = serde_json::from_value(time.clone()).unwrap();
+    (time.as_millis() / 1_000).cast_signed()
 }

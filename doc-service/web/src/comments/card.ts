@@ -119,7 +119,9 @@ function byline(thread: string, comment: Comment, on: Handlers): HTMLElement {
     const label = id === thread ? labels.deleteThread : labels.deleteComment
     items.push({ label, isDangerous: true, run: () => on.send({ do: 'delete', thread, comment: id }) })
   }
-  const when = [time > 0 && formatMinute(time), edited && labels.edited, imported && labels.imported].filter(Boolean).join(' · ')
+  const when = [Date.parse(time) > 0 && formatMinute(time), edited && labels.edited, imported && labels.imported]
+    .filter(Boolean)
+    .join(' · ')
   return row(
     h('div', { class: 'comment-author' }, h('b', {}, nameOf(author)), h('time', {}, when)),
     items.length > 0 && menuButton(labels.about, () => items),

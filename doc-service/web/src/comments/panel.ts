@@ -5,9 +5,9 @@
 // - `card.ts`: one thread. `composer.ts`: the comment input. `mentions.ts`: completes names.
 // - `margin.ts`: positions cards beside their lines.
 
-import { type DocumentInfo, request } from '../api'
+import { type DocumentInfo, requestAll } from '../api'
 import { COMMENT_CHARS_MAX } from '../generated/constants'
-import type { Access, Comment, MemberList, Thread } from '../generated/http'
+import type { Access, Comment, TeamMemberPage, Thread } from '../generated/http'
 import { messages } from '../messages'
 import { randomId } from '../random'
 import type { Session } from '../session'
@@ -193,8 +193,8 @@ export class Comments {
   private loadMembers(): void {
     if (!this.rights.team) return
     // If the member list fails to load, users can still type names manually.
-    void request<MemberList>('GET', '/members', { document: this.info.id }).then(
-      ({ members }) => {
+    void requestAll<TeamMemberPage>('/members', { document: this.info.id }).then(
+      ({ data: members }) => {
         this.members = members.filter(it => ['active', 'invited'].includes(it.state)).map(it => it.name)
         this.composers.find(it => it.hasFocus)?.suggestNames()
       },

@@ -1,11 +1,12 @@
 // The open document's threads: fetches remote changes and sends the user's commands.
 
-import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
+import { type DocumentInfo, type RequestError, requestAll, WAIT_MS } from '../api'
 import { watch } from '../changes'
 import type { Thread, ThreadList } from '../generated/http'
 import { canOpenOffline } from '../offline/copies'
 import type { Session } from '../session'
 import { getStored, setStored, THREADS } from '../storage'
+import { fromStoredJson, toStoredJson } from '../stored-json'
 import { commentsPath, guestKey, sendUnsent, threadOf, unsent } from './unsent'
 
 /** Interval for retrying unsent commands and failed reads. */
@@ -16,19 +17,19 @@ const KEPT_CHARS_MAX = 500_000
 
 type CachedThreads = Array<[document: string, threads: Thread[]]>
 
-const cachedThreads = (): CachedThreads => JSON.parse(getStored(THREADS) ?? '[]') as CachedThreads
+const cachedThreads = (): CachedThreads => fromStoredJson(getStored(THREADS) ?? '[]')
 
 export class Threads {
   /** The threads as returned by the service. */
   saved: Thread[]
-  private revision = ''
+  private changeToken = ''
   private isSyncing = false
   private isAsked = false
   private wantsAll = false
   /** True if the last read failed or was postponed. */
   private isStale = false
   /** True once the service rejects the token. Getting a new one requires a page reload. */
-  private isBarred = false
+  private isUnauthorized = false
 
   /**
    * The `changed` callback receives a flag indicating whether the service rejected a command for this
@@ -62,7 +63,7 @@ export class Threads {
       })
       // Connection errors are already reported in the status line.
       await this.read().catch((error: RequestError) => {
-        this.isBarred = error.status === 401
+        this.isUnauthorized = error.status === 401
       })
     }
     this.isSyncing = false
@@ -77,9 +78,9 @@ export class Threads {
   }
 
   private async read(): Promise<void> {
-    this.isStale = !this.isBarred
-    if (this.isBarred || (document.hidden && this.revision !== '')) return
-    if (this.wantsAll) this.revision = ''
+    this.isStale = !this.isUnauthorized
+    if (this.isUnauthorized || (document.hidden && this.changeToken !== '')) return
+    if (this.wantsAll) this.changeToken = ''
     this.wantsAll = false
     const { id, kind } = this.info
     // Text documents resolve anchors locally. Spreadsheets cannot, because only the visible cells are loaded.
@@ -87,22 +88,26 @@ export class Threads {
       places: String(kind === 'sheet'),
       name: this.me.name,
       key: guestKey(),
-      known: this.revision,
+      known: this.changeToken,
     })
-    const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
+    const {
+      data: threads,
+      change_token,
+      unchanged,
+    } = await requestAll<ThreadList>(`${commentsPath(id)}?${query}`, {
       document: id,
       wait: kind === 'sheet' ? WAIT_MS.work : WAIT_MS.read,
       isPoll: true,
     })
-    this.revision = revision
+    this.changeToken = change_token
     this.isStale = false
-    if (threads == null) return
+    if (unchanged) return
     this.saved = threads
     this.onChange()
     if (!canOpenOffline) return
     const all = cachedThreads().filter(([other]) => other !== id)
     if (threads.length > 0) all.unshift([id, threads])
-    while (JSON.stringify(all).length > KEPT_CHARS_MAX) all.pop()
-    setStored(THREADS, all.length > 0 ? JSON.stringify(all) : null)
+    while (toStoredJson(all).length > KEPT_CHARS_MAX) all.pop()
+    setStored(THREADS, all.length > 0 ? toStoredJson(all) : null)
   }
 }

@@ -92,7 +92,7 @@ export function withUnsent(threads: Thread[], commands: UnsentAction[]): Thread[
   for (const it of commands) {
     const [{ command }, known] = [it, all.get(threadOf(it))]
     if (!('text' in command) || known?.comments.some(({ id }) => id === command.id)) continue
-    const comment = { id: command.id, author: { name: command.name }, time: 0, text: command.text }
+    const comment = { id: command.id, author: { name: command.name }, time: '', text: command.text }
     if (known !== undefined && command.do === 'edit') {
       const comments = known.comments.map(old =>
         old.id === command.comment ? { ...old, text: command.text, edited: true } : old,

@@ -1,7 +1,7 @@
 // Document-level actions.
 
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, request, WAIT_MS } from '../api'
+import { type DocumentInfo, request, requestAll, WAIT_MS } from '../api'
 import { saveFile } from '../files'
 import type { AccessRole, DocumentList, Format } from '../generated/http'
 import { messages } from '../messages'
@@ -34,14 +34,14 @@ export function confirmDelete({ id, title }: DocumentInfo, done: () => void): vo
 }
 
 async function openCopy(id: string, body: { title: string | null; folder?: string }): Promise<void> {
-  const made = await request<DocumentInfo>('POST', `/copies/${encodeURIComponent(id)}`, { body, wait: WAIT_MS.work })
+  const made = await request<DocumentInfo>('POST', `${documentPath(id)}/copies`, { body, wait: WAIT_MS.work })
   location.assign(pagePath(made.id))
 }
 
 /** Prompts for a template and a title, and opens a copy of the template in `folder`. */
 export function createFromTemplate(folder = ''): void {
   const { fromTemplate, template, templateHint, create } = messages.linking
-  const show = ({ documents }: DocumentList): void => {
+  const show = ({ data: documents }: DocumentList): void => {
     const hint = h('p', { class: 'quiet' }, templateHint)
     if (documents.length === 0) return void openDialog(fromTemplate, [hint])
     documents.sort((one, other) => one.title.localeCompare(other.title))
@@ -51,7 +51,7 @@ export function createFromTemplate(folder = ''): void {
     const run = (): Promise<void> => openCopy(choice.value, { title: title.value.trim() || null, folder })
     openDialog(fromTemplate, [...fields, hint], { label: create, run })
   }
-  request<DocumentList>('GET', '/documents?view=templates', { wait: WAIT_MS.work }).then(show, (error: Error) =>
+  requestAll<DocumentList>('/documents?view=templates', { wait: WAIT_MS.work }).then(show, (error: Error) =>
     openDialog(messages.notMade, [h('p', {}, error.message)]),
   )
 }
@@ -84,7 +84,8 @@ export function downloads(info: DocumentInfo): MenuItem[] {
     },
   })
   if (info.kind === 'sheet') return [file('Excel', 'xlsx'), file('CSV', 'csv')]
-  // A title such as `notes.txt` already has an extension.
-  const source = { ...file('Markdown', 'bundle'), ...(/\.[a-z]+$/i.test(info.title) && { label: messages.download }) }
+  // A title such as `main.rs` or `my notes.txt` already has an extension.
+  const isFileName = /^\S+\.[a-z]+$|\.txt$/i.test(info.title)
+  const source = { ...file('Markdown', 'bundle'), ...(isFileName && { label: messages.download }) }
   return [source, file('HTML', 'html'), file('Word', 'docx')]
 }

@@ -77,7 +77,7 @@ export async function showDocument(id: string): Promise<void> {
   // A guest can only access this document, through its link.
   const hasList = tokenFor() !== null || tokenFor(id) === null
   // On failure, the document is just missing from the recent list.
-  if (tokenFor() === tokenFor(id)) void request('PUT', `/recent/${encodeURIComponent(id)}`).catch(() => {})
+  if (tokenFor() === tokenFor(id)) void request('PUT', `${documentPath(id)}/recent`).catch(() => {})
   const menu = menuButton(messages.moreAboutDocument, () => [
     ...(me.canWrite ? [history] : []),
     ...(hasList ? [copyMenuItem(info)] : []),
@@ -176,7 +176,7 @@ async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(Lookup
  * document does not exist or access is denied.
  */
 async function find(id: string, onError: (error: RequestError, role: AccessRole) => Promise<void>): Promise<LookupResult | null> {
-  const fetchInfo = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
+  const fetchInfo = async (): Promise<DocumentInfo> => await request('GET', documentPath(id), { document: id })
   while (true) {
     let role: AccessRole = 'read'
     try {
@@ -246,7 +246,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
   watch({ document: info.id }, async () => {
     if (document.activeElement === field) return false
     try {
-      const { title } = await request<DocumentInfo>('GET', `${documentPath(info.id)}?format=info`, { document: info.id })
+      const { title } = await request<DocumentInfo>('GET', documentPath(info.id), { document: info.id })
       if (title !== info.title && document.activeElement !== field) show(title)
       return title === info.title
     } catch (error) {
@@ -264,7 +264,7 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: A
     { type: 'button', class: canRequest ? '' : 'primary', onclick: () => location.reload() },
     messages.tryAgain,
   )
-  if (error.status !== 404 || !roleCanWrite(role)) {
+  if (error.code !== 'no_document' || !roleCanWrite(role)) {
     return fill(
       main,
       h(

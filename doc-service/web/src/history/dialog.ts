@@ -2,7 +2,7 @@
 
 import { documentPath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
-import type { Author, Changes, RestoreResult, Version, VersionList } from '../generated/http'
+import type { Author, Changes, HistoryEntry, HistoryEntryPage, RestoreResult } from '../generated/http'
 import { messages } from '../messages'
 import { Figures } from '../text/embeds/figures'
 import { formatOf } from '../text/syntax/languages'
@@ -15,7 +15,7 @@ import { drawChanges } from './changes'
 
 const labels = messages.history
 
-/** Version id of the current content. */
+/** The name of the current revision. */
 const CURRENT = 'current'
 
 /** Opens the dialog. */
@@ -31,11 +31,12 @@ class History {
   private readonly done = h('div', { class: 'banner', role: 'status', hidden: true })
   private readonly restore = this.attempts.button(
     labels.restore,
-    () => this.revert(`versions/${this.chosen}/restore`),
+    () => this.revert(`revisions/${this.chosen}/restore`),
     labels.restoreVersion,
   )
-  private versions: Version[] = []
-  private hasOlder = false
+  private versions: HistoryEntry[] = []
+  /** The cursor for older versions, if there are any. */
+  private cursor: string | null = null
   private chosen = CURRENT
   private mode: keyof typeof labels.modes = 'changes'
   /** Sequence number of the latest diff request. Stale responses are dropped. */
@@ -59,7 +60,7 @@ class History {
       await this.show(this.chosen)
     })
     const name = async (name: string): Promise<void> => {
-      await this.request('POST', 'versions', { name })
+      await this.request('POST', 'revisions', { name })
       await this.attempts.run(() => this.read())
     }
     const naming = this.attempts.button(labels.nameVersion, () =>
@@ -89,16 +90,16 @@ class History {
     await this.readOlder()
     await this.show(CURRENT)
     const isSame = this.chosen === CURRENT && this.mode !== 'authors' && !this.hasChanges
-    if (isSame && this.versions[0] !== undefined) await this.show(this.versions[0].id)
+    if (isSame && this.versions[0] !== undefined) await this.show(this.versions[0].revision)
   }
 
   private async readOlder(): Promise<void> {
     const last = this.versions.at(-1)
-    const query = last === undefined ? '' : `?before=${last.id}`
-    const { versions, more } = await this.request<VersionList>('GET', `versions${query}`)
+    const query = last === undefined ? '' : `?cursor=${this.cursor}`
+    const { data, next_cursor } = await this.request<HistoryEntryPage>('GET', `revisions${query}`)
     if (last !== this.versions.at(-1)) return
-    this.versions.push(...versions)
-    this.hasOlder = more
+    this.versions.push(...data)
+    this.cursor = next_cursor
     const row = (id: string, title: string, ...facts: string[]): HTMLElement =>
       h(
         'li',
@@ -118,15 +119,15 @@ class History {
     fill(
       this.list,
       row(CURRENT, labels.current),
-      ...this.versions.map(({ id, time, name, reason, authors }) =>
+      ...this.versions.map(({ revision, time, name, reason, authors }) =>
         row(
-          id,
+          revision,
           name ?? formatMinute(time),
           name === undefined ? labels.reasons[reason] : formatMinute(time),
           authors.map(nameOf).join(', '),
         ),
       ),
-      more &&
+      next_cursor !== null &&
         h(
           'li',
           {},
@@ -142,18 +143,19 @@ class History {
     for (const button of this.list.querySelectorAll('button')) setAttribute(button, 'aria-current', button.value === id && 'true')
     fill(this.legend)
     fill(this.view, h('p', { class: 'quiet' }, messages.opening))
-    if (this.hasOlder && id === this.versions.at(-1)?.id) await this.readOlder()
-    const before = this.mode !== 'authors' ? this.versions[this.versions.findIndex(version => version.id === id) + 1] : undefined
+    if (this.cursor !== null && id === this.versions.at(-1)?.revision) await this.readOlder()
+    const before =
+      this.mode !== 'authors' ? this.versions[this.versions.findIndex(version => version.revision === id) + 1] : undefined
     const changes = await this.request<Changes>(
       'GET',
-      `versions/${id}/changes${before === undefined ? '' : `?since=${before.id}`}`,
+      `revisions/${id}/changes${before === undefined ? '' : `?base=${before.revision}`}`,
     )
     if (asked !== this.asked) return
     this.restore.disabled = id === CURRENT
     this.hasChanges = changes.authors.length > 0
     fill(this.view, ...drawChanges(changes, this.mode === 'source' ? undefined : this.figures))
     this.view.querySelector('ins, del[title]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
-    const since = before?.time ?? new Date().setHours(0, 0, 0, 0)
+    const since = before === undefined ? new Date().setHours(0, 0, 0, 0) : Date.parse(before.time)
     fill(this.legend, ...changes.authors.map(({ author, color }) => this.authorButton(author, color, since)))
   }
 
@@ -162,7 +164,7 @@ class History {
     const promptRevert = (): void => {
       const local = new Date(since - new Date(since).getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
       const time = h('input', { type: 'datetime-local', step: 1, value: local, required: true })
-      const run = (): Promise<void> => this.revert('revert', { author, since: new Date(time.value).getTime() })
+      const run = (): Promise<void> => this.revert('revert', { author, since: new Date(time.value).toISOString() })
       openDialog(question, [h('label', { class: 'field' }, labels.since, time), h('p', { class: 'hint' }, labels.takeBackHint)], {
         label: labels.takeBack,
         run,
@@ -184,7 +186,7 @@ class History {
       fill(
         this.done,
         labels.restored,
-        this.attempts.button(messages.undo, () => this.revert(`versions/${undo}/restore`)),
+        this.attempts.button(messages.undo, () => this.revert(`revisions/${undo}/restore`)),
       )
     await this.attempts.run(() => this.read())
   }

@@ -1,7 +1,7 @@
 // The trash: restore documents or delete them permanently.
 
-import { request, WAIT_MS } from '../api'
-import type { TrashedDocument, TrashList, TrashStatus } from '../generated/http'
+import { request, requestAll, WAIT_MS } from '../api'
+import type { TrashedDocument, TrashedDocumentPage, TrashStatus } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { type Child, fill, h } from '../ui/dom'
@@ -16,7 +16,7 @@ export function openTrash(onRestore: () => Promise<void>): void {
   const attempts = new RequestRunner()
   const list = h('ul', { class: 'entries', 'aria-label': labels.title })
   const read = async (): Promise<void> => {
-    const { documents } = await request<TrashList>('GET', '/trash', { wait: WAIT_MS.work })
+    const { data: documents } = await requestAll<TrashedDocumentPage>('/trash', { wait: WAIT_MS.work })
     fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, labels.empty))
   }
   const row = ({ id, title, deleted, by }: TrashedDocument, at: number, all: TrashedDocument[]): HTMLElement => {

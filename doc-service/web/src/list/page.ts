@@ -9,6 +9,7 @@ import { sheetEdits } from '../database'
 import { create, createFromTemplate } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
+import { PAGE_ITEMS_MAX } from '../generated/constants'
 import type { Access, AccessRole, DocumentList, DocumentSummary, SharedFolder } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
@@ -28,9 +29,6 @@ import { Row } from './row'
 
 /** Debounce delay for the search field. */
 const SEARCH_AFTER_MS = 200
-
-/** Maximum documents per response. */
-const PAGE = 1_000
 
 /** Maximum documents shown to a user without list access. */
 const INVITED_MAX = 50
@@ -228,7 +226,7 @@ class List {
     const copied = JSON.stringify(documents)
     if (rights === undefined || copied === this.copied) return
     this.copied = copied
-    void saveCopy(LIST, { rights, info: documents.slice(0, PAGE), content: new Uint8Array() })
+    void saveCopy(LIST, { rights, info: documents.slice(0, PAGE_ITEMS_MAX), content: new Uint8Array() })
     void deleteInaccessible(documents)
   }
 
@@ -311,11 +309,13 @@ class List {
   private async listing(query: string): Promise<Listing> {
     const listing: Listing = { query, documents: [], isWhole: false }
     const options = query === '' ? {} : { wait: WAIT_MS.work }
+    let cursor = ''
     for (let page = 0; page < this.pages && !listing.isWhole; page++) {
-      const path = `/documents?limit=${PAGE}&offset=${page * PAGE}${query}`
-      const { documents } = await request<DocumentList>('GET', path, options)
-      listing.documents.push(...documents)
-      listing.isWhole = documents.length < PAGE
+      const path = `/documents?limit=${PAGE_ITEMS_MAX}${query}${cursor}`
+      const { data, next_cursor }: DocumentList = await request('GET', path, options)
+      listing.documents.push(...data)
+      listing.isWhole = next_cursor === null
+      cursor = `&cursor=${next_cursor}`
     }
     return listing
   }
@@ -506,7 +506,7 @@ async function deliverUnsaved(): Promise<void> {
 /** Returns a link to a document that the user has a token for, or `null` if the token is no longer valid. */
 async function linkTo(id: string): Promise<HTMLElement | null> {
   try {
-    const { title } = await request<DocumentInfo>('GET', `${documentPath(id)}?format=info`, { document: id })
+    const { title } = await request<DocumentInfo>('GET', documentPath(id), { document: id })
     return h('li', {}, h('a', { href: pagePath(id) }, title))
   } catch {
     return null

@@ -68,15 +68,12 @@ export class Row {
     setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
     setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
     setText(this.time, timeAgo(info.modified, now))
-    if (this.time.dateTime === '' || Date.parse(this.time.dateTime) !== info.modified) {
-      this.time.dateTime = new Date(info.modified).toISOString()
-    }
+    setAttribute(this.time, 'datetime', info.modified)
   }
 
   private toggleStar(): void {
-    void request(this.info.starred ? 'DELETE' : 'PUT', `/stars/${encodeURIComponent(this.info.id)}`).then(
-      this.onChange,
-      (error: Error) => openDialog(messages.finding.star(this.info.title), [h('p', {}, error.message)]),
+    void request(this.info.starred ? 'DELETE' : 'PUT', `${documentPath(this.info.id)}/star`).then(this.onChange, (error: Error) =>
+      openDialog(messages.finding.star(this.info.title), [h('p', {}, error.message)]),
     )
   }
 

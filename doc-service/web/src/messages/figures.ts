@@ -6,7 +6,7 @@ export const figures = {
   loading: tr('Loading…'),
   cut: tr('Too large to show in full'),
   stale: tr('May be out of date'),
-  barred: tr('You don’t have access to the linked spreadsheet.'),
+  noAccess: tr('You don’t have access to the linked spreadsheet.'),
   gone: tr('The linked spreadsheet or range doesn’t exist.'),
   noPicture: tr('Image not found.'),
   unreadable: tr('Your browser can’t display this image.'),

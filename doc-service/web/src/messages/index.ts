@@ -145,14 +145,8 @@ export const messages = {
 
   // Errors
   unreachable: tr('Can’t connect to the server.'),
-  clusterAway: tr('Server storage is temporarily unavailable. Try again in a moment.'),
-  noToken: tr('You’re signed out, or your link has expired. Ask for a new link.'),
-  notAllowed: tr('You don’t have permission to do this.'),
-  noDocument: tr('This document doesn’t exist.'),
   deletedByOthers: tr('This document was deleted.'),
-  readOnlyNow: tr('You now have view-only access to this document.'),
-  tooLong: tr('This exceeds the document size limit.'),
-  refused: (reason: string) => tr('The server rejected the request: {reason}.', { reason }),
+  requestFailed: (status: number) => tr('The request failed with status {status}.', { status }),
   copyUnsaved: tr('Your latest changes weren’t saved. To keep them, copy them to another document.'),
 
   // Sharing
@@ -294,32 +288,8 @@ export const messages = {
     youTyped: (text: string) => tr('You typed: {text}', { text }),
     lost: tr('Connection lost. Check whether your last change was applied.'),
     extended: (cell: string) => tr('The total in {cell} now includes the new value. Undo to leave it out.', { cell }),
-    /** Keyed by the codes in `doc-service/src/replica/view/request.rs`. */
-    refusals: {
-      gone: tr('Someone deleted this cell while you were editing.'),
-      no_cell: tr('That cell doesn’t exist.'),
-      not_listed: tr('Choose a value from the list. Press Alt+↓ to open it.'),
-      unlisted: tr('The value was entered, but it isn’t in this cell’s dropdown list.'),
-      beyond: tr('A sheet can have up to 1,048,576 rows and 16,384 columns.'),
-      last: tr('You can’t delete or hide the only visible sheet.'),
-      name: tr('The name is empty, too long, or already in use. Try a different name.'),
-      too_large: tr('This change is too large. Try making it in smaller steps.'),
-      formula: tr('Invalid formula.'),
-      condition: tr('Enter a valid value for this condition, such as a number.'),
-      no_chart: tr('Someone deleted this chart while you were editing.'),
-      read_only: tr('You now have view-only access to this document.'),
-      full: tr('This document has reached its size limit.'),
-      merged: tr('You can’t do this with merged cells. Unmerge them first.'),
-      filtered: tr('This range includes rows hidden by a filter. Show all rows first.'),
-      partial: tr('Some changes were skipped to preserve someone else’s later edits.'),
-      copy_again: tr('The formulas have moved or changed since you copied them. Copy them again.'),
-      moved: tr('Someone moved rows or columns while you were editing. Check the formula’s references and enter it again.'),
-      table: tr('A table needs a header row and at least one data row, and can’t overlap another table.'),
-      no_link: tr('Links must start with https://, http://, mailto:, or #.'),
-      no_table: tr('Select a range that contains data.'),
-      no_number: tr('Enter a number or date.'),
-      computing: tr('Formulas are still being calculated. Try again in a moment.'),
-    },
+    unlisted: tr('The value was entered, but it isn’t in this cell’s dropdown list.'),
+    partial: tr('Some changes were skipped to preserve someone else’s later edits.'),
   },
 
   formatting,
@@ -501,16 +471,6 @@ export const messages = {
       'Use the arrow keys to move, Shift+arrow keys to resize, Enter to edit, Delete to remove, and Escape to return to the grid.',
     ),
     /** Keyed by the codes in `shared/calc/src/view/chart/plot.rs`. */
-    problems: {
-      deleted: tr('The data for this chart was deleted. Select a new range.'),
-      no_numbers: tr('The data range contains no numbers.'),
-      no_coordinates: tr('A scatter chart needs numbers in the first column.'),
-      negative: tr('Pie charts can’t show negative values.'),
-      too_many: tr('Too much data to chart. Select a smaller range.'),
-      too_many_series: tr('A chart can show up to 30 series or slices.'),
-      too_narrow: tr('Too many bars to display. Enlarge the chart or switch to a line chart.'),
-      range: tr('These values can’t be plotted on the same axis.'),
-    } as Record<string, string>,
   },
 
   // Common

@@ -6,6 +6,7 @@ import { documentPath, ROOT } from '../address'
 import { type DocumentInfo, RequestError, request } from '../api'
 import type { Access } from '../generated/http'
 import { FILTERS, STORAGE_NAME, setStored, THREADS } from '../storage'
+import { fromStoredJson, toStoredJson } from '../stored-json'
 import { tokenFor, tokensFor } from '../tokens'
 
 /** True in a secure context. Otherwise the app cannot load offline, so nothing is cached. */
@@ -54,7 +55,7 @@ const idsIn = async (cache: Cache): Promise<string[]> =>
  * Stores an offline copy, replacing the previous one. The format is one line of JSON followed by the content.
  */
 export async function saveCopy<Info>(id: string, { rights, info, content }: Copy<Info>): Promise<void> {
-  const bytes = new Blob([JSON.stringify({ rights, info, mark: tokenSuffix(tokenFor(id)) }), '\n', content as BlobPart])
+  const bytes = new Blob([toStoredJson({ rights, info, mark: tokenSuffix(tokenFor(id)) }), '\n', content as BlobPart])
   await withCopies(async cache => {
     if (bytes.size > COPY_BYTES_MAX) await cache.delete(urlOf(id))
     else await cache.put(urlOf(id), new Response(bytes))
@@ -72,9 +73,10 @@ export async function loadCopy<Info>(id: string): Promise<Copy<Info> | undefined
     if (answer === undefined) return undefined
     const bytes = new Uint8Array(await answer.arrayBuffer())
     const end = bytes.indexOf(0x0a)
-    const { rights, info, mark } = JSON.parse(new TextDecoder().decode(bytes.subarray(0, end))) as Copy<Info> & { mark: string }
+    const { rights, info, mark } = fromStoredJson<Copy<Info> & { mark: string }>(new TextDecoder().decode(bytes.subarray(0, end)))
     const hasToken = [null, ...tokensFor(id)].some(token => tokenSuffix(token) === mark)
-    if (hasToken && (rights.expires ?? Infinity) * 1_000 > Date.now()) return { rights, info, content: bytes.subarray(end + 1) }
+    const isValid = rights.expires == null || Date.parse(rights.expires) > Date.now()
+    if (hasToken && isValid) return { rights, info, content: bytes.subarray(end + 1) }
     await cache.delete(urlOf(id))
     return undefined
   })
@@ -106,9 +108,9 @@ export async function deleteInaccessible(listed: DocumentInfo[] = []): Promise<v
     asked.add(id)
     try {
       await access(id)
-      await request('GET', `${documentPath(id)}?format=info`, { document: id })
+      await request('GET', documentPath(id), { document: id })
     } catch (error) {
-      if (isAccessDenied(error) || (error instanceof RequestError && error.status === 404)) await deleteCopy(id)
+      if (isAccessDenied(error) || (error instanceof RequestError && error.code === 'no_document')) await deleteCopy(id)
       else asked.delete(id)
     }
   }

@@ -1,8 +1,8 @@
 // The share dialog. It shows either the document's URL, or the existing share links and a form for creating a
 // link with a role and an expiry.
 
-import { documentPath, encodePathId, pagePath, ROOT } from '../address'
-import { type DocumentInfo, request } from '../api'
+import { documentPath, pagePath, ROOT } from '../address'
+import { type DocumentInfo, request, requestAll } from '../api'
 import type { Access, CreateLinkResponse, LinkList, ShareLink, Sharing } from '../generated/http'
 import { messages } from '../messages'
 import { requestAccessButton } from '../team/inbox'
@@ -21,14 +21,14 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
   const address = copyField(messages.address, location.origin + pagePath(info.id), messages.copyLink)
   if (access.links) {
     const attempts = new RequestRunner()
-    const [document, path] = [info.id, `/sharing/${encodeURIComponent(info.id)}`]
+    const [document, path] = [info.id, `${documentPath(info.id)}/sharing`]
     const [quarantine, inherited] = [h('div'), h('div')]
     const confirm = async (): Promise<void> => {
       await request('PUT', path, { body: await read(), document })
       await read()
     }
     const read = async (): Promise<Sharing> => {
-      const now = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
+      const now = await request<DocumentInfo>('GET', documentPath(document), { document })
       const ids = now.shared_folders ?? []
       const folders = ids.length > 0 ? (await readFolders()).filter(({ id }) => ids.includes(id)) : []
       fill(inherited, ...folders.map(folder => h('p', { class: 'hint' }, messages.team.inherited(folder.path))))
@@ -83,7 +83,7 @@ class Links {
   private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: messages.anybody, autocomplete: 'off' })
 
   constructor(private readonly info: DocumentInfo) {
-    this.path = `/links/${encodePathId(info.id)}`
+    this.path = `${documentPath(info.id)}/links`
     this.element = h(
       'div',
       { class: 'sharing' },
@@ -109,7 +109,7 @@ class Links {
   }
 
   private async create(): Promise<void> {
-    const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
+    const body = { role: this.role.value, name: this.name.value.trim() || null, expires_in: this.expires.value || null }
     const link = await request<CreateLinkResponse>('POST', this.path, { body, document: this.info.id })
     fill(
       this.made,
@@ -120,7 +120,7 @@ class Links {
   }
 
   private async read(): Promise<void> {
-    const { links, has_hidden } = await request<LinkList>('GET', this.path, { document: this.info.id })
+    const { data: links, has_hidden } = await requestAll<LinkList>(this.path, { document: this.info.id })
     this.hiddenWarning.hidden = !has_hidden
     fill(this.list, ...links.map(link => this.row(link)))
   }
@@ -128,10 +128,10 @@ class Links {
   private row(link: ShareLink): HTMLElement {
     const name = link.name ?? messages.anybody
     const revoke = async (): Promise<void> => {
-      await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id!)}`, { document: this.info.id })
+      await request('DELETE', `${this.path}/${encodeURIComponent(link.id)}`, { document: this.info.id })
       await this.read()
     }
-    const end = link.expires == null ? messages.neverExpires : messages.until(formatDay(link.expires * 1_000))
+    const end = link.expires == null ? messages.neverExpires : messages.until(formatDay(link.expires))
     return entry(
       name,
       `${messages.roles[link.role]} · ${end}`,

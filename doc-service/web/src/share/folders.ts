@@ -1,7 +1,7 @@
 // Shared folders.
 
-import { request, WAIT_MS } from '../api'
-import type { FolderList, SharedFolder } from '../generated/http'
+import { request, requestAll, WAIT_MS } from '../api'
+import type { SharedFolder, SharedFolderPage } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
@@ -13,7 +13,7 @@ const labels = messages.finding
 const folderPath = (path: string): string => `/folders/${encodeURIComponent(path)}`
 
 /** Fetches the shared folders that the user has access to. */
-export const readFolders = async (): Promise<SharedFolder[]> => (await request<FolderList>('GET', '/folders')).folders
+export const readFolders = async (): Promise<SharedFolder[]> => (await requestAll<SharedFolderPage>('/folders')).data
 
 /** Returns the innermost shared folder that contains a path. */
 export const sharedFolderAt = (folders: SharedFolder[], path: string): SharedFolder | undefined =>

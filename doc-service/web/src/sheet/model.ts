@@ -167,7 +167,7 @@ export class Model {
     const { active } = this.selection
     for (const command of unanswered.toReversed()) {
       if (command.do !== 'type' && !KEEPING.has(command.do)) return null
-      if (command.do === 'type' && command.sheet === this.view.sheet && String(this.position(command.at)) === String(active))
+      if (command.do === 'type' && command.sheet === this.view.sheet && String(this.position(command.cell)) === String(active))
         return command.text
     }
     const { text = '', typed = text, long = false } = this.cell(...active) ?? {}

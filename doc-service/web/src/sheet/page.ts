@@ -3,6 +3,7 @@
 import type { DocumentInfo } from '../api'
 import { CHART_SERIES_MAX } from '../generated/constants'
 import { messages } from '../messages'
+import { errorMessage } from '../messages/errors'
 import type { OpenCopy } from '../offline/copies'
 import { readOnlyMessage, type Session } from '../session'
 import { handlerFor, toolButton, toolGroups } from '../ui/controls'
@@ -102,7 +103,7 @@ export class SheetPage {
       runInOrder(() =>
         this.answers.wait(() => {
           const at = this.model.name(this.model.selection.active)
-          this.dispatch({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...(isAll ? {} : { at }) })
+          this.dispatch({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...(isAll ? {} : { cell: at }) })
           if (!isAll) this.connection.request({ do: 'find', ...query, back: false, here: false })
         }),
       ),
@@ -392,7 +393,6 @@ export class SheetPage {
   }
 
   private onRejected({ n, code, words: reason }: NoticeView): void {
-    const known = messages.grid.refusals as Record<string, string>
     if (code === 'extended')
       return this.notify(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
     if (code === 'removed')
@@ -400,8 +400,10 @@ export class SheetPage {
         messages.tables.removed(Number(reason)),
         n === this.lastCommand && reason !== '0' ? this.undoAction : undefined,
       )
-    if (['emptied', 'partial'].includes(code)) return this.notify(known[code] ?? messages.formatting.emptied)
-    const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.input.enteredBy(n)]
+    if (code === 'emptied') return this.notify(messages.formatting.emptied)
+    if (code === 'partial') return this.notify(messages.grid.partial)
+    const why = code === 'unlisted' ? messages.grid.unlisted : errorMessage({ code, detail: reason })
+    const entered = code === 'unlisted' ? undefined : this.input.enteredBy(n)
     // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
     const canMend =
       ['formula', 'not_listed', 'moved'].includes(code) &&

@@ -20,6 +20,8 @@ export type BorderLine = "thin" | "medium" | "thick" | "dashed" | "dotted" | "do
 
 export type BorderSides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
 
+export type BorderStyle = { sides: BorderSides, line: BorderLine | null, color?: string, };
+
 export type Borders = { t?: Border, r?: Border, b?: Border, l?: Border, };
 
 export type CalcStatus = "done" | "running" | "formats_skipped";
@@ -27,6 +29,8 @@ export type CalcStatus = "done" | "running" | "formats_skipped";
 export type CellNote = { at: [number, number], text: string, };
 
 export type CellRef = [Index, Index] | string;
+
+export type CellStyle = { clear?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string | null, fill?: string | null, font?: string | null, font_size?: number | null, align?: Align | null, vertical?: VerticalAlign | null, indent?: number, wrap?: boolean, shrink?: boolean, number_format?: string | null, borders?: BorderStyle, link?: string | null, };
 
 export type CellValue = null | boolean | number | string;
 
@@ -46,56 +50,57 @@ export type ClipboardFormats = { n: number, text: string, html: string, pages?: 
 
 export type CollaboratorView = { name: string, color: string, range?: [[number, number], [number, number]], };
 
+export type ColumnRef = string | { name: string, } | { index: Index, };
+
 export type Columns = { col: number, names: Array<string>, header: boolean, };
 
-export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: string, }
-  | { "do": "set_values", range: RangeRef, values: Array<Array<CellValue>>, raw: boolean, }
+export type Command = { sheet?: string, } & ({ "do": "type", cell: CellRef, text: string, }
+  | { "do": "set_values", range: RangeRef, values: Array<Array<CellValue>>, raw: boolean, as?: Rendering, }
   | { "do": "append_rows", values: Array<Array<CellValue>>, raw: boolean, table: string | null, }
-  | { "do": "add_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
-  | { "do": "update_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
-  | { "do": "upsert_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
+  | { "do": "add_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, as?: Rendering, }
+  | { "do": "update_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, as?: Rendering, }
+  | { "do": "upsert_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, as?: Rendering, }
   | { "do": "delete_records", table: string, ids: Array<string>, }
   | { "do": "clear", range: RangeRef, }
-  | { "do": "bold", range: RangeRef, }
-  | { "do": "italic", range: RangeRef, }
-  | { "do": "underline", range: RangeRef, }
-  | { "do": "strike", range: RangeRef, }
-  | { "do": "format", range: RangeRef, change: StyleChange, }
+  | { "do": "format", range: RangeRef, style: CellStyle, }
   | { "do": "merge", range: RangeRef, }
   | { "do": "unmerge", range: RangeRef, }
-  | { "do": "add_rule", range: RangeRef, test: Test, values: Array<string>, style: Style, }
+  | { "do": "add_rule", range: RangeRef, test: Test, operands: Array<string>, style: CellStyle, }
   | { "do": "remove_rule", rule: string, }
-  | { "do": "fill", range: RangeRef, axis: Axis, }
+  | { "do": "autofill", from: RangeRef, range: RangeRef, repeat: boolean, }
   | { "do": "insert", range: RangeRef, axis: Axis, }
   | { "do": "delete", range: RangeRef, axis: Axis, }
   | { "do": "hide", range: RangeRef, axis: Axis, }
   | { "do": "show", range: RangeRef, axis: Axis, }
   | { "do": "resize", range: RangeRef, axis: Axis, pixels: number, }
-  | { "do": "note", at: CellRef, text: string, }
+  | { "do": "move", range: RangeRef, axis: Axis, before: RangeRef, }
+  | { "do": "freeze", rows?: number, cols?: number, }
+  | { "do": "group", range: RangeRef, axis: Axis, }
+  | { "do": "ungroup", range: RangeRef, axis: Axis, }
+  | { "do": "collapse", range: RangeRef, axis: Axis, }
+  | { "do": "expand", range: RangeRef, axis: Axis, }
+  | { "do": "note", cell: CellRef, text: string, }
   | { "do": "delete_notes", range: RangeRef, }
   | { "do": "choices", range: RangeRef, source: string, strict: boolean, }
-  | { "do": "name_cells", range: RangeRef, name: string, }
   | { "do": "define_name", name: string, formula: string, }
-  | { "do": "replace", with: string, at?: CellRef, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
-  | { "do": "add_sheet" }
-  | { "do": "duplicate_sheet" }
-  | { "do": "move_sheet", to: number, }
+  | { "do": "replace", with: string, cell?: CellRef, find: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
+  | { "do": "add_sheet", name?: string, }
+  | { "do": "duplicate_sheet", name?: string, }
+  | { "do": "move_sheet", position: number, }
   | { "do": "rename_sheet", name: string, }
   | { "do": "delete_sheet" }
   | { "do": "change_sheet", change: SheetChange, }
   | { "do": "make_table", range: RangeRef, }
-  | { "do": "freeze_panes", at: CellRef, }
-  | { "do": "print" }
+  | { "do": "sort", range: RangeRef, by: Array<SortBy>, header?: boolean, }
+  | { "do": "remove_duplicates", range: RangeRef, columns: Array<ColumnRef>, header?: boolean, }
+  | { "do": "set_filter", range: RangeRef, by: Array<FilterBy>, }
+  | { "do": "remove_filter" }
   | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, }
-  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], stacking?: Stacking, options?: ChartOptions, }
+  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, cell?: CellRef, size?: [number, number], stacking?: Stacking, options?: ChartOptions, }
   | { "do": "delete_chart", chart: string, }
   | { "do": "resolve_conflicts", conflicts: Array<string>, keep: ConflictSide, }
-  | { "do": "undo" }
-  | { "do": "redo" }
-  | { "do": "copy", range: RangeRef, cut: boolean, }
   | { "do": "paste", range: RangeRef, text: string, html?: string, mode?: PasteMode, }
-  | { "do": "paint_format", range: RangeRef, from: RangeRef, from_sheet?: string, }
-  | { "do": "table" } & TableOperation);
+  | { "do": "paint_format", range: RangeRef, from: RangeRef, from_sheet?: string, });
 
 export type Condition = { "values": Array<string> }
   | { "except": Array<string> }
@@ -116,9 +121,34 @@ export type DataLayout = { header_row: boolean, header_col: boolean, series_in_r
 
 export type DeletedPart = "row" | "column" | "sheet";
 
+export type FilterBy = { column: ColumnRef, condition: TypedCondition, };
+
 export type FilterChoices = { col: number, values: Array<[string, string, boolean]>, more: boolean, condition: Condition | null, own: boolean, };
 
 export type FilterView = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
+
+export type Gesture = { "do": "undo" }
+  | { "do": "redo" }
+  | { "do": "copy", range: RangeRef, cut: boolean, }
+  | { "do": "print" }
+  | { "do": "bold", range: RangeRef, }
+  | { "do": "italic", range: RangeRef, }
+  | { "do": "underline", range: RangeRef, }
+  | { "do": "strike", range: RangeRef, }
+  | { "do": "indent", range: RangeRef, increase: boolean, }
+  | { "do": "freeze_panes", cell: CellRef, }
+  | { "do": "fill", range: RangeRef, axis: Axis, }
+  | { "do": "autofill_down", from: RangeRef, }
+  | { "do": "insert_after", range: RangeRef, axis: Axis, }
+  | { "do": "step", range: RangeRef, axis: Axis, back: boolean, }
+  | { "do": "fit", widths: Array<[Index, number]>, }
+  | { "do": "name_cells", range: RangeRef, name: string, }
+  | { "do": "quick_sort", range: RangeRef, descending: boolean, }
+  | { "do": "toggle_filter", range: RangeRef, }
+  | { "do": "filter_column", col: Index, condition: TypedCondition | null, everybody: boolean, }
+  | { "do": "reapply_filter" }
+  | { "do": "show_all" }
+  | { "do": "restore_filter" } & StoredFilter;
 
 export type Index = string | number;
 
@@ -128,8 +158,6 @@ export type NoticeView = { n: number, code: string, words: string, };
 
 export type NumberFormatOption = { choice: Choice, code?: string, example: string, };
 
-export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
-
 export type PageSetup = { landscape: boolean, paper: number, fit: [number, number] | null, scale: number | null, margins: [number, number, number, number] | null, };
 
 export type PasteMode = "all" | "values" | "formats" | "transposed";
@@ -138,9 +166,13 @@ export type RangeRef = [CellRef, CellRef] | string;
 
 export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
 
-export type RecordInput = { id: string | null, fields: { [key in string]: CellValue }, };
+export type RecordInput = { id: string | null, row?: number, fields: { [key in string]: CellValue }, };
+
+export type Rendering = "computed" | "shown" | "formulas";
 
 export type RuleView = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
+
+export type SavedFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
 export type SheetChange = { "hidden": boolean }
   | { "tab_color": string | null }
@@ -152,46 +184,17 @@ export type SheetProperties = { hidden: boolean, tab_color: string | null, hides
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
-export type SortBy = { col: Index, down: boolean, };
+export type SortBy = { column: ColumnRef, descending: boolean, };
 
 export type Stacking = "none" | "stacked" | "percent";
 
 export type StoredFilter = { header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
-
-export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, k?: boolean, l?: Borders, z?: number, f?: string, d?: number, h?: string, };
-
-export type StyleChange = { "color": string | null }
-  | { "fill": string | null }
-  | { "align": Align | null }
-  | { "vertical": VerticalAlign | null }
-  | { "wrap": boolean }
-  | { "shrink": boolean }
-  | { "number": string | null }
-  | { "borders": [BorderSides, Border | null] }
-  | { "size": number | null }
-  | { "font": string | null }
-  | { "indent": boolean }
-  | { "link": string | null } | "clear";
 
 export type Summary = { sum: string, average: string, count: number, };
 
 export type Swatch = { key: string, name: string, color: string, };
 
 export type Tab = { properties?: SheetProperties, id: string, name: string, };
-
-export type TableOperation = { "what": "sort", range: RangeRef, by: Array<SortBy>, header?: boolean, }
-  | { "what": "remove_duplicates", range: RangeRef, by: Array<Index>, header?: boolean, }
-  | { "what": "filter", range: RangeRef, }
-  | { "what": "condition", col: Index, condition: TypedCondition | null, everybody: boolean, }
-  | { "what": "again" }
-  | { "what": "show_all" }
-  | { "what": "restore" } & StoredFilter
-  | { "what": "continue", from: RangeRef, into?: RangeRef, copies: boolean, }
-  | { "what": "insert_after", range: RangeRef, axis: Axis, }
-  | { "what": "move", range: RangeRef, axis: Axis, to?: Index, back?: boolean, }
-  | { "what": "freeze", axis: Axis, count: number, }
-  | { "what": "outline", range: RangeRef, axis: Axis, change: OutlineChange, }
-  | { "what": "fit", widths: Array<[Index, number]>, };
 
 export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
   | { "what": "choices", sheet: string, col: Index, }
@@ -201,7 +204,7 @@ export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equa
 
 export type ToolbarState = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, shrink: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
 
-export type TypedCondition = { "values": Array<string> }
+export type TypedCondition = { "only": Array<string> }
   | { "except": Array<string> }
   | { "contains": string }
   | { "greater": string }
@@ -216,12 +219,12 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "look", sheet: string, rows: [number, number], cols: [number, number], }
   | { "do": "select", sheet: string, range: RangeRef, }
   | { "do": "jump", way: ArrowDirection, extend: boolean, }
-  | { "do": "find", back: boolean, here: boolean, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
+  | { "do": "find", back: boolean, here: boolean, find: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
   | { "do": "go", name: string, }
   | { "do": "draft", sheet: string, text: string, marks: [number, number, number], }
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<Command>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
 
 export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<CellView>, merges?: Array<[number, number, number, number]>, };

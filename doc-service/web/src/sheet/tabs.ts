@@ -145,6 +145,6 @@ export class Tabs {
   /** Moves a sheet to the position of another tab. */
   private move(sheet: string, target: Tab | undefined): void {
     const to = this.tabs.findIndex(({ id }) => id === target?.id)
-    if (to >= 0) this.on.dispatch({ do: 'move_sheet', sheet, to })
+    if (to >= 0) this.on.dispatch({ do: 'move_sheet', sheet, position: to })
   }
 }

@@ -2,10 +2,10 @@
 
 import { isAccessDenied } from '../access'
 import { LIST_PATH, ROOT } from '../address'
-import { type RequestError, request } from '../api'
+import { type RequestError, request, requestAll } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { deleteEdits, hasEdits } from '../database'
-import type { Access, IssuedCredential, MemberList, MemberSession, SessionList, SignInMethods } from '../generated/http'
+import type { Access, IssuedCredential, MemberSession, SessionList, SignInMethods, TeamMemberPage } from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
 import { claimsOf, clearTokens, hasSession } from '../tokens'
@@ -105,12 +105,12 @@ export function openSessions(member: string, name: string): void {
   const list = h('ul', { class: 'entries', 'aria-label': labels.sessions })
   const row = ({ id, from, expires, current }: MemberSession): HTMLElement => {
     const end = (): Promise<void> => request('DELETE', `${path}/${id}`).then(read)
-    const facts = [from, messages.until(formatDay(expires * 1_000))].filter(Boolean).join(' · ')
+    const facts = [from, messages.until(formatDay(expires))].filter(Boolean).join(' · ')
     if (current) return entry(labels.thisDevice, facts)
     return entry(labels.otherDevice, facts, attempts.button(labels.signOut, end, `${labels.signOut}: ${from}`))
   }
   const read = async (): Promise<void> => {
-    const { sessions } = await request<SessionList>('GET', path)
+    const { data: sessions } = await requestAll<SessionList>(path)
     fill(list, ...sessions.map(row), sessions.length === 0 && entry(labels.noSessions, ''))
   }
   openDialog(labels.sessionsOf(name), [list, attempts.error])
@@ -127,19 +127,19 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     void attempts.run(async () => fill(place, ...(await invitationFor(member))))
   }
   const changeEmail = async (): Promise<void> => {
-    const list = await request<MemberList>('GET', '/members').catch(() => undefined)
+    const list = await requestAll<TeamMemberPage>('/members').catch(() => undefined)
     const save = (email: string): Promise<void> => request('PATCH', `/members/${member}`, { body: { email } })
     promptText(
       labels.yourEmail,
       labels.email,
-      list?.members.find(({ id }) => id === member)?.email ?? '',
+      list?.data.find(({ id }) => id === member)?.email ?? '',
       messages.history.save,
       save,
     )
   }
   const lockoutWarning = async (): Promise<HTMLElement | false> => {
-    const list = await request<SessionList>('GET', `/members/${member}/sessions`).catch(() => undefined)
-    return list?.can_sign_in === false && list.sessions.length === 1 && h('p', { class: 'error' }, labels.lastSession)
+    const list = await requestAll<SessionList>(`/members/${member}/sessions`).catch(() => undefined)
+    return list?.can_sign_in === false && list.data.length === 1 && h('p', { class: 'error' }, labels.lastSession)
   }
   const run = async (): Promise<void> => {
     await request('DELETE', '/session').catch((error: RequestError) => {

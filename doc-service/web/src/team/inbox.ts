@@ -1,8 +1,8 @@
 // The inbox, and requests for access.
 
-import { pagePath } from '../address'
-import { request } from '../api'
-import type { InboxItem, InboxList } from '../generated/http'
+import { documentPath, pagePath } from '../address'
+import { request, requestAll } from '../api'
+import type { InboxItem, InboxItemPage } from '../generated/http'
 import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
@@ -13,7 +13,7 @@ import { formatMinute } from '../ui/time'
 const labels = messages.team.inbox
 
 /** Fetches the member's notifications. */
-export const readInbox = async (): Promise<InboxItem[]> => (await request<InboxList>('GET', '/inbox')).items
+export const readInbox = async (): Promise<InboxItem[]> => (await requestAll<InboxItemPage>('/inbox')).data
 
 /** Opens the inbox. `onChange` is called after an item has been removed. */
 export function openInbox(openFolder: (path: string) => void, onChange: () => void): void {
@@ -54,7 +54,7 @@ export function openInbox(openFolder: (path: string) => void, onChange: () => vo
 export function requestAccessButton(document: string): HTMLElement {
   const [attempts, place] = [new RequestRunner(), h('div', { role: 'status' })]
   const ask = async (): Promise<void> => {
-    await request('POST', `/requests/${encodeURIComponent(document)}`, { body: { role: 'write' }, token: null })
+    await request('POST', `${documentPath(document)}/access-requests`, { body: { role: 'write' }, token: null })
     fill(place, h('p', { class: 'hint' }, messages.team.requestSent))
   }
   const button = attempts.button(messages.team.requestAccess, ask)

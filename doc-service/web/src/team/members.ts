@@ -1,8 +1,8 @@
 // Admin dialogs for team members and the audit log.
 
-import { request, requestFile, WAIT_MS } from '../api'
+import { request, requestAll, requestFile, WAIT_MS } from '../api'
 import { save } from '../files'
-import type { AccessRole, AuditList, Budget, BudgetUsage, DocumentList, MemberList, TeamMember } from '../generated/http'
+import type { AccessRole, AuditEntryPage, Budget, BudgetUsage, DocumentList, TeamMember, TeamMemberPage } from '../generated/http'
 import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
@@ -16,7 +16,7 @@ const labels = messages.team
 const ROLES = Object.entries(labels.roles) as [AccessRole, string][]
 
 /** Fetches all members, including removed ones. */
-export const readMembers = async (): Promise<TeamMember[]> => (await request<MemberList>('GET', '/members')).members
+export const readMembers = async (): Promise<TeamMember[]> => (await requestAll<TeamMemberPage>('/members')).data
 
 /** Opens the member list. `self` is the current user's id. */
 export function openMembers(self?: string): void {
@@ -101,27 +101,27 @@ export function openAudit(): void {
   const filter = (all: string): HTMLSelectElement =>
     h('select', { onchange: () => void attempts.run(() => read(null)) }, h('option', { value: '' }, all))
   const [user, document] = [filter(labels.allUsers), filter(labels.allDocuments)]
-  const query = (before: string | null): string => {
-    const parts = Object.entries({ user: user.value, document: document.value, before: before ?? '' })
+  const query = (cursor: string | null): string => {
+    const parts = Object.entries({ user: user.value, document: document.value, cursor: cursor ?? '' })
     return new URLSearchParams(parts.filter(([, value]) => value !== '')).toString()
   }
   const offer = (select: HTMLSelectElement, value: string | null | undefined, label: string): void => {
     if (value != null && ![...select.options].some(it => it.value === value)) select.append(h('option', { value }, label))
   }
   let next: string | null = null
-  const read = async (before: string | null): Promise<void> => {
-    const asked = query(before)
-    const page = await request<AuditList>('GET', `/audit?${asked}`, { wait: WAIT_MS.work })
-    if (asked !== query(before)) return
-    if (before === null) fill(list, page.entries.length === 0 && !page.more && entry(labels.noActivity, ''))
-    for (const { time, action, by, from, document: id, detail, repeats } of page.entries) {
+  const read = async (cursor: string | null): Promise<void> => {
+    const asked = query(cursor)
+    const page = await request<AuditEntryPage>('GET', `/audit?${asked}`, { wait: WAIT_MS.work })
+    if (asked !== query(cursor)) return
+    if (cursor === null) fill(list, page.data.length === 0 && page.next_cursor === null && entry(labels.noActivity, ''))
+    for (const { time, action, by, from, document: id, detail, repeats } of page.data) {
       const facts = [formatMinute(time), from, detail, id, repeats != null && labels.repeats(repeats)]
       list.append(entry(`${nameOf(by)} ${labels.actions[action]}`, facts.filter(Boolean).join(' · ')))
       // Share links and deleted documents are only known from the log.
       offer(user, by.link ?? by.id, nameOf(by))
       offer(document, id, id ?? '')
     }
-    next = page.next ?? null
+    next = page.next_cursor
     older.hidden = next === null
   }
   const older = attempts.button(messages.history.older, () => read(next))
@@ -138,9 +138,9 @@ export function openAudit(): void {
   )
   openDialog(labels.audit, [filters, list, attempts.error, older]).className = 'medium'
   void attempts.run(async () => {
-    const [members, listed] = await Promise.allSettled([readMembers(), request<DocumentList>('GET', '/documents')])
+    const [members, listed] = await Promise.allSettled([readMembers(), requestAll<DocumentList>('/documents')])
     if (members.status === 'fulfilled') for (const { id, name } of members.value) offer(user, id, name)
-    if (listed.status === 'fulfilled') for (const { id, title } of listed.value.documents) offer(document, id, title)
+    if (listed.status === 'fulfilled') for (const { id, title } of listed.value.data) offer(document, id, title)
     await read(null)
   })
 }

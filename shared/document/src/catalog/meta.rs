@@ -6,6 +6,7 @@ use shared::resp::Value;
 use utoipa::ToSchema;
 
 use super::Sharing;
+use crate::api::{Timestamp, millis};
 use crate::{DocumentKind, DocumentOptions};
 
 /// The document schema version. A service never touches a document with a newer version.
@@ -24,9 +25,13 @@ pub struct Meta {
     pub title: String,
     /// The workspace that the document belongs to.
     pub workspace: String,
-    /// Creation time in Unix milliseconds.
+    /// Creation time.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub created: u64,
-    /// Time of the last snapshot, or of creation, in Unix milliseconds.
+    /// Time of the last change to the content, or of creation.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub modified: u64,
     /// Schema version; see [`SCHEMA`].
     pub schema: u64,
@@ -65,7 +70,8 @@ pub struct Meta {
     pub stored_bytes: u64,
     /// A random number that changes whenever a user loses access. It identifies settings that a repair or a
     /// restore has rolled back.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing)]
+    #[schema(ignore)]
     pub sharing_version: u64,
     /// True if a corrupt file prevents the cluster from reading the document. In that case, only the id is
     /// available.
@@ -87,10 +93,6 @@ pub enum MetaLookup {
     Deleted,
     /// The document exists.
     Document(Meta),
-}
-
-fn is_zero(number: &u64) -> bool {
-    *number == 0
 }
 
 impl Meta {

@@ -34,8 +34,8 @@ pub struct Document {
     /// True if a local edit has been made since the last update was applied. Any pending updates that depend
     /// on that edit are applied before the next update, in the same order as on other clients.
     edited: bool,
-    /// Cached hash of all deletions, which take linear time to collect. Local edits update it, and remote
-    /// edits invalidate it. The echo of a known edit does not.
+    /// Cached hash of all deletions, which take linear time to collect. Most edits update it, so that
+    /// every event can carry a revision.
     deletions: OnceLock<u64>,
     /// Dropped whenever it cannot follow an update.
     pub(super) text_cache: Option<TextCache>,
@@ -386,18 +386,21 @@ impl Document {
         engine::read(&self.doc, look)
     }
 
-    /// Returns a hash of all edits and deletions. Replicas with the same content have the same hash.
+    /// Returns a hash of all edits and deletions. Replicas with the same content have the same hash. Only the
+    /// first call reads the whole document.
     ///
     /// # Errors
     ///
     /// Fails if the document is broken.
     pub fn revision(&self) -> Result<u64, EnginePanic> {
-        let hasher = BuildHasherDefault::<DefaultHasher>::default();
-        let deletions = self
-            .read(|txn| *self.deletions.get_or_init(|| engine::hash_deletions(&txn.snapshot().delete_set)))?;
-        let mut known: Vec<_> = self.state_vector().iter().collect();
-        known.sort_unstable();
-        Ok(hasher.hash_one((known, deletions)))
+        self.ensure_usable()?;
+        let deletions = match self.deletions.get() {
+            Some(cached) => *cached,
+            None => self.read(|txn| {
+                *self.deletions.get_or_init(|| engine::hash_deletions(&txn.snapshot().delete_set))
+            })?,
+        };
+        Ok(BuildHasherDefault::<DefaultHasher>::default().hash_one((self.structure.hash_clocks(), deletions)))
     }
 
     /// Returns the merge engine's underlying document, for registering observers. Edits must go through
@@ -489,9 +492,6 @@ impl Document {
             return Err(UpdateValidationError::Engine);
         };
         self.wraps |= wrapped.is_some();
-        if fit != RecordOutcome::Known {
-            self.deletions.take();
-        }
         self.text_cache
             .take_if(|cache| cleaned.is_some() || cache.apply(&self.structure, &walked, update).is_none());
         decoded.push(changes);
@@ -518,10 +518,9 @@ impl Document {
         if decoded.is_empty() {
             return Ok(());
         }
-        let has_deleted = engine::apply(&self.doc, decoded).inspect_err(|_| self.broken = true);
-        if has_deleted? {
-            self.deletions.take();
-        }
+        let deletions = engine::apply(&self.doc, decoded, self.deletions.take());
+        let deletions = deletions.inspect_err(|_| self.broken = true)?;
+        self.deletions = deletions.map(OnceLock::from).unwrap_or_default();
         Ok(())
     }
 
@@ -557,6 +556,7 @@ mod tests {
         local.apply(&deleted).unwrap();
         assert!(local.deletions.get().is_some());
         remote.apply(&deleted).unwrap();
+        assert!(remote.deletions.get().is_some());
         assert_ne!(remote.revision(), before);
         assert_eq!(remote.revision(), local.revision());
     }

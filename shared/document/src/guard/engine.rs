@@ -50,9 +50,18 @@ pub(super) fn decode(update: &[u8]) -> Result<Option<Update>, EnginePanic> {
     catch_unwind(|| Update::decode_v1(update).ok()).map_err(|_| EnginePanic)
 }
 
-/// Applies updates in one transaction. Returns true if they deleted anything.
-pub(super) fn apply(doc: &Doc, updates: Vec<Update>) -> Result<bool, EnginePanic> {
-    transact(doc, REMOTE, |txn| merge(txn, updates).map(|()| !txn.delete_set().is_empty()))?
+/// Applies updates in one transaction. `deletions` is the document's [`hash_deletions`], if it is known.
+/// Returns the new hash in that case.
+pub(super) fn apply(
+    doc: &Doc,
+    updates: Vec<Update>,
+    deletions: Option<u64>,
+) -> Result<Option<u64>, EnginePanic> {
+    transact(doc, REMOTE, |txn| {
+        merge(txn, updates)?;
+        // The transaction's deletions include the new blocks that arrive already deleted.
+        Ok(deletions.map(|sum| sum.wrapping_add(hash_deletions(txn.delete_set()))))
+    })?
 }
 
 /// Like [`apply`], but also returns the changes as an update.

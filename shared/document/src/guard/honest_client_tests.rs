@@ -174,6 +174,8 @@ proptest! {
         // halves of a split surrogate pair; the guarded document keeps them.
         let bare = HonestClient::new(50);
         let (mut strict, mut lenient) = (Document::new(DocumentKind::Text, 51), Document::new(DocumentKind::Text, 52));
+        // From now on, the revision is updated with each edit instead of being computed.
+        prop_assert_eq!(strict.revision(), lenient.revision());
         let mut again: Vec<Vec<u8>> = Vec::new();
         for turn in turns.iter().cycle() {
             if sent.is_empty() {
@@ -216,6 +218,11 @@ proptest! {
             prop_assert_eq!(text::content_text(document).unwrap(), bare.read());
             let snapshot = document.snapshot().unwrap();
             let loaded = Document::load(DocumentKind::Text, 53, &snapshot).unwrap();
+            prop_assert_eq!(document.revision(), loaded.revision());
+            let mut late = Document::new(DocumentKind::Text, 54);
+            late.revision().unwrap();
+            late.apply(&snapshot).unwrap();
+            prop_assert_eq!(late.revision(), loaded.revision(), "content that arrives deleted should count");
             prop_assert_eq!(text::content_text(&loaded).unwrap(), bare.read());
             prop_assert_eq!(text::plain_text(&loaded).unwrap(), text::plain_text(document).unwrap());
         }

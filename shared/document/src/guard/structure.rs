@@ -127,6 +127,13 @@ pub(super) struct RollbackState {
     pub(super) exceptions: WrapExceptions,
 }
 
+/// Scrambles a number, with the finalizer of SplitMix64.
+fn mix(number: u64) -> u64 {
+    let number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    number ^ (number >> 31)
+}
+
 impl Structure {
     pub(super) fn new(kind: DocumentKind) -> Structure {
         let mut structure = Structure {
@@ -150,6 +157,13 @@ impl Structure {
 
     pub(super) fn state_vector(&self) -> StateVector {
         self.clients.iter().map(|(client, edits)| (*client, edits.end)).collect()
+    }
+
+    /// Returns a hash of the state vector. It is computed for every event, so it does not allocate or sort.
+    pub(super) fn hash_clocks(&self) -> u64 {
+        let hash = |client: ClientId, clock: u32| mix(mix(client) ^ u64::from(clock));
+        let clocks = self.clients.iter().filter(|(_, edits)| edits.end > 0);
+        clocks.fold(0, |sum, (client, edits)| sum.wrapping_add(hash(*client, edits.end)))
     }
 
     /// Returns the number of recorded types and spans.

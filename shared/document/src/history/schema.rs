@@ -1,57 +1,52 @@
-//! Versions, diffs and the trash, as returned by the service. The desktop and web apps only render them.
+//! History entries, diffs and the trash, as returned by the service. The desktop and web apps only render
+//! them.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::DocumentKind;
+use crate::api::{Timestamp, millis};
 use crate::catalog::Sharing;
 use crate::users::Author;
 
-/// A version of a document.
+/// A revision that is listed in a document's history. The apps call it a version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Version {
-    /// Version id.
-    pub id: String,
-    /// The time of the version's last edit, or the time it was named, in Unix milliseconds.
+pub struct HistoryEntry {
+    /// The revision.
+    pub revision: String,
+    /// The time of the last edit, or the time at which the revision was named.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub time: u64,
-    /// Why the version is listed.
-    pub reason: VersionReason,
+    /// Why the revision is listed.
+    pub reason: HistoryReason,
     /// User-assigned name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// Authors of the edits since the previous version.
+    /// Authors of the edits since the previous entry.
     pub authors: Vec<Author>,
 }
 
-/// A page of the version list.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct VersionList {
-    /// The versions, newest first.
-    pub versions: Vec<Version>,
-    /// True if there are older versions.
-    pub more: bool,
-}
-
-/// The reason a version was created.
+/// The reason why a revision is listed in the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum VersionReason {
-    /// This is the first version in the history, such as an imported file.
+pub enum HistoryReason {
+    /// This is the first revision in the history, such as an imported file.
     Start,
-    /// The version was created after a pause in editing or a long period of continuous editing.
+    /// Editing paused, or had continued for a long time.
     Time,
     /// The next edit deleted, replaced or sorted a lot of content.
     BeforeDeletion,
     /// The next edit replaced all content.
     BeforeImport,
-    /// The next edit restored a version or reverted a user's edits.
+    /// The next edit restored a revision or reverted a user's edits.
     BeforeRestore,
-    /// A user named the version.
+    /// A user named the revision.
     Named,
 }
 
-/// The differences between a version and an earlier one, or the full content of a version annotated with its
-/// authors.
+/// The differences between a revision and an earlier one, or the full content of a revision annotated with
+/// its authors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Changes {
     /// The authors. Runs and cells refer to them by index.
@@ -87,11 +82,11 @@ pub struct DiffRun {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DiffKind {
-    /// Present in both versions.
+    /// Present in both revisions.
     Kept,
-    /// Only in the later version.
+    /// Only in the later revision.
     Added,
-    /// Only in the earlier version.
+    /// Only in the earlier revision.
     Removed,
 }
 
@@ -103,7 +98,7 @@ pub struct SheetChanges {
     pub name: String,
     /// Column letters.
     pub columns: Vec<String>,
-    /// The rows that have content in either version.
+    /// The rows that have content in either revision.
     pub rows: Vec<RowChanges>,
     /// Number of non-empty rows and columns that were omitted. Unchanged rows and columns are omitted first.
     pub omitted: usize,
@@ -155,14 +150,20 @@ pub struct TrashedDocument {
     /// The ids of the shared folders that the document was in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_folders: Vec<String>,
-    /// Creation time, in Unix milliseconds.
+    /// Creation time.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub created: u64,
-    /// Deletion time, in Unix milliseconds.
+    /// Deletion time.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub deleted: u64,
     /// The user who deleted the document.
     pub by: Author,
     /// True if the document retains deleted content.
     pub keep_deleted: bool,
-    /// The id of the document's last version.
+    /// The position of the last entry in the document's log. Stored, but never sent to clients.
+    #[serde(default, skip_serializing)]
+    #[schema(ignore)]
     pub version: String,
 }

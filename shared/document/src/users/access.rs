@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::api::Timestamp;
+
 /// A user's permissions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Access {
@@ -17,9 +19,9 @@ pub struct Access {
     /// The token's `sub` claim, which collaborators see as `user.id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// When access expires, in Unix seconds.
+    /// When access expires.
     #[serde(default)]
-    pub expires: Option<u64>,
+    pub expires: Option<Timestamp>,
     /// True if the user can create links to the document.
     #[serde(default)]
     pub links: bool,

@@ -5,6 +5,7 @@ use shared::limits::PERSON_FILES_HELD_MAX;
 use utoipa::ToSchema;
 
 use super::{AccessRole, Author};
+use crate::api::{Timestamp, millis, seconds};
 
 /// A user or API client on the team.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -21,7 +22,9 @@ pub struct TeamMember {
     pub role: AccessRole,
     /// The member's type and status.
     pub state: MemberState,
-    /// When the member was invited, in Unix seconds.
+    /// When the member was invited.
+    #[serde(with = "seconds")]
+    #[schema(value_type = Timestamp)]
     pub created: u64,
     /// True if the member and their share links have no access until an administrator reinstates them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -78,7 +81,9 @@ pub struct BudgetUsage {
 pub struct InboxItem {
     /// Item id. A later event of the same kind, user, subject and role replaces the item.
     pub id: String,
-    /// The time of the event, in Unix milliseconds. For `session_ending`, the end of the session.
+    /// The time of the event. For `session_ending`, the end of the session.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub time: u64,
     /// The type of event.
     pub kind: InboxKind,
@@ -122,8 +127,8 @@ pub struct MemberSession {
     pub id: String,
     /// The address that the member signed in from. Empty if unknown.
     pub from: String,
-    /// When the session ends, in Unix seconds.
-    pub expires: u64,
+    /// When the session ends.
+    pub expires: Timestamp,
     /// True for the session that made the request.
     pub current: bool,
 }
@@ -149,7 +154,9 @@ pub struct AuditEntry {
     /// Entry id. Ids increase over time.
     #[serde(default)]
     pub id: String,
-    /// The time of the action, in Unix milliseconds.
+    /// The time of the action.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub time: u64,
     /// The action performed.
     pub action: AuditAction,

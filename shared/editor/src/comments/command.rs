@@ -2,6 +2,7 @@
 
 use rustidocs_document::users::{AccessRole, Author};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use utoipa::ToSchema;
 
 use super::{COMMENT_CHARS_MAX, Comment, CommentAnchor, Thread, ThreadState};
@@ -90,6 +91,26 @@ pub enum CommentError {
     /// The command conflicts with the thread's current state.
     #[error("{0}")]
     Conflict(&'static str),
+    /// The thread or comment does not exist. Contains which of the two.
+    #[error("{0} not found: it may have been deleted")]
+    NotFound(&'static str),
+    /// The suggestion is no longer in the state that the sender saw. Contains the reason.
+    #[error("{0}")]
+    SuggestionChanged(&'static str),
+}
+
+impl CommentError {
+    /// Returns a machine-readable code for the reason.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            CommentError::Role(_) | CommentError::NotAuthor => ErrorCode::Forbidden,
+            CommentError::Invalid(_) => ErrorCode::Invalid,
+            CommentError::TooLong => ErrorCode::TooLarge,
+            CommentError::Conflict(_) => ErrorCode::Conflict,
+            CommentError::NotFound(_) => ErrorCode::NoComment,
+            CommentError::SuggestionChanged(_) => ErrorCode::SuggestionChanged,
+        }
+    }
 }
 
 impl CommentAction {
@@ -131,7 +152,7 @@ impl CommentAction {
         known: Option<Thread>,
         by: &Commenter,
     ) -> Result<Option<Thread>, CommentError> {
-        use CommentError::{Conflict, Invalid};
+        use CommentError::{Conflict, Invalid, NotFound, SuggestionChanged};
         let needs = |role| if by.role >= role { Ok(()) } else { Err(CommentError::Role(role)) };
         needs(AccessRole::Comment)?;
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
@@ -149,13 +170,13 @@ impl CommentAction {
                 return start_thread(by.comment(id, text)?, anchor, suggestion.clone()).map(Some);
             }
             (CommentAction::Delete { .. }, None) => return Ok(None),
-            (_, known) => known.ok_or(Conflict("thread not found: it may have been deleted"))?,
+            (_, known) => known.ok_or(NotFound("thread"))?,
         };
         let state = match (self, thread.state) {
             _ if self.text().is_some_and(|text| text.trim().is_empty()) => return Err(Invalid(EMPTY)),
             (CommentAction::Edit { comment, text, .. }, state) => {
                 let old = thread.comments.iter_mut().find(|it| it.id == *comment);
-                by.edit(old.ok_or(Conflict("comment not found: it may have been deleted"))?, text)?;
+                by.edit(old.ok_or(NotFound("comment"))?, text)?;
                 state
             }
             (CommentAction::Reply { text, .. }, state) => {
@@ -182,10 +203,14 @@ impl CommentAction {
                 if anchor.as_ref().is_some_and(|shown| *shown != thread.anchor)
                     || suggestion.is_some() && *suggestion != thread.suggestion =>
             {
-                return Err(Conflict("this is not the suggestion that you were shown: review it again"));
+                return Err(SuggestionChanged(
+                    "this is not the suggestion that you were shown: review it again",
+                ));
             }
             (CommentAction::Accept { .. }, _) => ThreadState::Accepted,
-            (_, ThreadState::Accepted) => return Err(Conflict("this suggestion has already been accepted")),
+            (_, ThreadState::Accepted) => {
+                return Err(SuggestionChanged("this suggestion has already been accepted"));
+            }
             (CommentAction::Reject { .. }, _) => ThreadState::Rejected,
             _ => ThreadState::Open,
         };

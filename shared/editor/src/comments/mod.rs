@@ -13,8 +13,10 @@ mod command;
 
 pub use anchor::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
 pub use command::{CommentAction, CommentCommand, CommentError, Commenter, find_mentions};
+use rustidocs_document::api::{Page, Stored, Timestamp, millis};
 use rustidocs_document::users::{AccessRole, Author};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 /// Maximum length in characters of a comment, suggestion or quote.
@@ -67,7 +69,9 @@ pub struct Comment {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(ignore)]
     pub key: Option<String>,
-    /// When the service received the comment, in Unix milliseconds.
+    /// When the service received the comment.
+    #[serde(with = "millis")]
+    #[schema(value_type = Timestamp)]
     pub time: u64,
     /// Plain text.
     pub text: String,
@@ -88,14 +92,19 @@ pub struct Comment {
     pub may_delete: bool,
 }
 
-/// The threads of a document.
+/// A page of threads, oldest first.
+pub type ThreadPage = Page<Thread>;
+
+/// One page of a document's threads.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ThreadList {
-    /// A revision id that changes whenever any thread is modified.
-    pub revision: String,
-    /// The threads, oldest first. Omitted if the revision in the request is still current.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub threads: Option<Vec<Thread>>,
+    /// The threads, oldest first.
+    #[serde(flatten)]
+    pub page: ThreadPage,
+    /// A token that changes whenever any thread is modified.
+    pub change_token: String,
+    /// True if the request's `known` token is still current. The page is empty in that case.
+    pub unchanged: bool,
 }
 
 /// The outcome of a command.
@@ -103,6 +112,22 @@ pub struct ThreadList {
 pub struct ThreadUpdate {
     /// The updated thread, or `null` if it was deleted.
     pub thread: Option<Thread>,
+}
+
+impl Stored for Thread {
+    fn to_stored(&self) -> Value {
+        let mut json = json!(self);
+        json["comments"] = self.comments.to_stored();
+        json
+    }
+}
+
+impl Stored for Comment {
+    fn to_stored(&self) -> Value {
+        let mut json = json!(self);
+        json["time"] = self.time.into();
+        json
+    }
 }
 
 impl Comment {

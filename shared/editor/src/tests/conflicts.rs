@@ -77,7 +77,7 @@ fn conflicting_commands() -> [(Value, Option<DeletedPart>, &'static str); 4] {
 fn conflict_is_reported_until_resolved() {
     for (command, deleted, current) in conflicting_commands() {
         let mut users = ana_and_ben();
-        users[0].run(json!({"do": "type", "at": "B2", "text": "=B1*5"})).unwrap();
+        users[0].run(json!({"do": "type", "cell": "B2", "text": "=B1*5"})).unwrap();
         users[1].run(command).unwrap();
         synchronize(&mut users);
         let [conflict] = &users[0].fork(9, "Eve").conflicts()[..] else {
@@ -117,7 +117,7 @@ fn stale_command_conflicts_only_with_edits_by_other_users() {
         for (second_user, expected) in [(1, vec!["5"]), (0, vec![])] {
             let [mut service, _] = ana_and_ben();
             service.user.seen = Some(service.document.seen_token());
-            service.run(json!({"do": "type", "at": "B2", "text": "5"})).unwrap();
+            service.run(json!({"do": "type", "cell": "B2", "text": "5"})).unwrap();
             service.user.id = AuthorId(second_user);
             service.run(command.clone()).unwrap();
             assert_eq!(Vec::from_iter(service.lost_values()), expected, "{command}");
@@ -132,7 +132,7 @@ fn typing_into_a_deleted_row_creates_a_conflict() {
     users[1].run(json!({"do": "delete", "range": "A2", "axis": "rows"})).unwrap();
     synchronize(&mut users);
     for text in ["soon", "2026-02-14"] {
-        users[0].run(json!({"do": "type", "at": ["r1", "c1"], "text": text})).unwrap();
+        users[0].run(json!({"do": "type", "cell": ["r1", "c1"], "text": text})).unwrap();
     }
     assert_eq!(Vec::from_iter(users[0].lost_values()), ["2026-02-14"]);
 }
@@ -158,7 +158,7 @@ fn command_resent_after_reconnect_does_not_conflict() {
         service.user.id = AuthorId(connection);
         texts
             .iter()
-            .for_each(|text| _ = service.run(json!({"do": "type", "at": "B2", "text": text})).unwrap());
+            .for_each(|text| _ = service.run(json!({"do": "type", "cell": "B2", "text": text})).unwrap());
         assert_eq!(service.conflicts(), []);
     }
 }
@@ -167,7 +167,7 @@ fn command_resent_after_reconnect_does_not_conflict() {
 fn rewritten_formula_is_not_treated_as_user_input() {
     for (command, expected) in [
         (json!({"do": "delete", "range": "B3", "axis": "rows"}), vec![]),
-        (json!({"do": "type", "at": "B3", "text": "typed"}), vec!["typed"]),
+        (json!({"do": "type", "cell": "B3", "text": "typed"}), vec!["typed"]),
     ] {
         let ana = Fixture::with_rows("1\n\n\t=A1");
         let mut users = [ana.fork(8, "Ben"), ana];
@@ -183,11 +183,11 @@ fn rewritten_formula_is_not_treated_as_user_input() {
 #[test]
 fn sorting_running_balances_conflicts_only_with_concurrent_edits() {
     let sort = |down| {
-        let by = json!([{"col": "A", "down": down}]);
-        json!({"do": "table", "what": "sort", "range": "A2:B5", "by": by, "header": false})
+        let by = json!([{"column": "A", "descending": down}]);
+        json!({"do": "sort", "range": "A2:B5", "by": by, "header": false})
     };
     let insert = json!({"do": "insert", "range": "A4", "axis": "rows"});
-    let enter = |at, text| json!({"do": "type", "at": at, "text": text});
+    let enter = |at, text| json!({"do": "type", "cell": at, "text": text});
     for (commands, lost) in [
         (vec![sort(true)], None),
         (vec![insert.clone()], None),
@@ -205,10 +205,8 @@ fn sorting_running_balances_conflicts_only_with_concurrent_edits() {
             let found = conflicts.iter().map(|it| [&it.lost.value[..], &it.lost.author, &it.current.author]);
             assert_eq!(Vec::from_iter(found), Vec::from_iter(lost.map(|value| [value, "Ana", "Ben"])));
             // Another sort must not close the conflict.
-            let by = json!([{"col": "A", "down": true}]);
-            users[0]
-                .run(json!({"do": "table", "what": "sort", "range": "A2:B3", "by": by, "header": false}))
-                .unwrap();
+            let by = json!([{"column": "A", "descending": true}]);
+            users[0].run(json!({"do": "sort", "range": "A2:B3", "by": by, "header": false})).unwrap();
         }
     }
 }
@@ -218,7 +216,7 @@ fn conflict_is_still_reported_after_both_users_overwrite_the_cell() {
     let mut users = ana_and_ben();
     for texts in [["lost", "won"], ["", ""], ["again", "again"]] {
         for (user, text) in users.iter_mut().zip(texts) {
-            user.run(json!({"do": "type", "at": "B2", "text": text})).unwrap();
+            user.run(json!({"do": "type", "cell": "B2", "text": text})).unwrap();
         }
         synchronize(&mut users);
         assert_eq!(Vec::from_iter(users[0].lost_values()), ["lost"]);
@@ -238,7 +236,7 @@ fn random_command(random: &mut TestRng, user: &Fixture, value: &str) -> Value {
     let keep = if random.random() { "lost" } else { "current" };
     let conflicts = Vec::from_iter(user.conflicts().pop().map(|conflict| conflict.id));
     match random.random_range(0..32) {
-        0..10 => json!({"do": "type", "at": cell, "text": value}),
+        0..10 => json!({"do": "type", "cell": cell, "text": value}),
         10..13 => {
             json!({"do": "paste", "range": cell, "text": format!("{value}a\t{value}b\n{value}c\t{value}d")})
         }
@@ -249,8 +247,8 @@ fn random_command(random: &mut TestRng, user: &Fixture, value: &str) -> Value {
         20 => json!({"do": "insert", "range": cell, "axis": "rows"}),
         21 => json!({"do": "append_rows", "values": [[value]]}),
         22..25 => {
-            let by = json!([{"col": "A", "down": random.random::<bool>()}]);
-            json!({"do": "table", "what": "sort", "range": format!("A1:B{ROWS}"), "by": by, "header": false})
+            let by = json!([{"column": "A", "descending": random.random::<bool>()}]);
+            json!({"do": "sort", "range": format!("A1:B{ROWS}"), "by": by, "header": false})
         }
         25..28 => json!({"do": "undo"}),
         28 => json!({"do": "redo"}),

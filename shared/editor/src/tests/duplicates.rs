@@ -3,7 +3,7 @@
 use super::*;
 
 fn remove(by: &[&str]) -> Value {
-    json!({"do": "table", "what": "remove_duplicates", "range": "A1", "by": by})
+    json!({"do": "remove_duplicates", "range": "A1", "columns": by})
 }
 
 #[test]
@@ -31,10 +31,10 @@ fn first_of_equal_rows_is_kept_and_one_undo_restores_the_others() {
 #[test]
 fn filtered_rows_and_columns_outside_the_list_are_rejected() {
     let mut fixture = Fixture::with_rows("n\n1\n1\n2");
-    assert_eq!(fixture.run(remove(&["C"])), Err(CommandRejection::NoCell));
+    assert_eq!(fixture.run(remove(&["C"])).unwrap_err().code(), shared::error_code::ErrorCode::NoColumn);
     fixture.run_all([
-        json!({"do": "table", "what": "filter", "range": "A1"}),
-        json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": "1"}}),
+        json!({"do": "toggle_filter", "range": "A1"}),
+        json!({"do": "filter_column", "col": 0, "condition": {"greater": "1"}}),
     ]);
     assert_eq!(fixture.run(remove(&[])), Err(EditError::Filtered.into()));
 }
@@ -44,7 +44,7 @@ fn two_users_can_remove_the_same_duplicates_concurrently() {
     for beside in ["", "\t\tbeside"] {
         let mut ana = Fixture::with_rows(&format!("n\n1\n1{beside}\n2\n2\n3"));
         let mut ben = ana.replica();
-        let edits = [json!({"do": "type", "at": "A6", "text": "4"}), remove(&[])].map(|it| ben.run(it));
+        let edits = [json!({"do": "type", "cell": "A6", "text": "4"}), remove(&[])].map(|it| ben.run(it));
         ana.run(remove(&[])).unwrap();
         edits
             .into_iter()
@@ -56,7 +56,7 @@ fn two_users_can_remove_the_same_duplicates_concurrently() {
 
 #[test]
 fn reference_keeps_its_record_when_an_offline_user_edits_the_list() {
-    let typed = |at, text| json!({"do": "type", "at": at, "text": text});
+    let typed = |at, text| json!({"do": "type", "cell": at, "text": text});
     for (offline, range, merged) in [
         (remove(&[]), "A3:D4", "b|2||=$B$3|c|3||"),
         (typed("B4", "7"), "A3:D4", "b|7||=$B$3|c|3||"),

@@ -10,16 +10,16 @@ const TABLE: &str = "What\tPrice\tDay\ntea\t3\t2026-01-05\nmilk\t2\t2026-01-06\n
 impl Fixture {
     fn filtered(rows: &str) -> Fixture {
         let mut fixture = Fixture::with_rows(rows);
-        fixture.change_filter("filter");
+        fixture.change_filter("toggle_filter");
         fixture
     }
 
-    fn change_filter(&mut self, what: &str) {
-        self.run(json!({"do": "table", "what": what, "range": "B2"})).unwrap();
+    fn change_filter(&mut self, gesture: &str) {
+        self.run(json!({"do": gesture, "range": "B2"})).unwrap();
     }
 
     fn set_condition(&mut self, col: usize, condition: &Value, everybody: bool) {
-        let set = json!({"do": "table", "what": "condition", "col": col, "condition": condition, "everybody": everybody});
+        let set = json!({"do": "filter_column", "col": col, "condition": condition, "everybody": everybody});
         self.run(set).unwrap();
     }
 
@@ -33,7 +33,7 @@ impl Fixture {
 fn rows_matching_all_conditions_stay_visible() {
     let mut fixture = Fixture::filtered(TABLE);
     for (col, condition, seen) in [
-        (0, json!({"values": ["tea"]}), vec![1, 2, 4, 6, 7, 8]),
+        (0, json!({"only": ["tea"]}), vec![1, 2, 4, 6, 7, 8]),
         (1, json!({"greater": "3.0"}), vec![1, 4, 6, 7, 8]),
         (0, json!({"except": ["tea"]}), vec![1, 6, 7, 8]),
         (1, json!("empty"), vec![1, 5, 6, 7, 8]),
@@ -80,24 +80,24 @@ fn column_values_are_listed_in_order_with_selection_state() {
 #[test]
 fn shared_filter_shows_new_rows_until_reapplied() {
     let mut fixture = Fixture::filtered(TABLE);
-    fixture.set_condition(0, &json!({"values": ["tea"]}), true);
+    fixture.set_condition(0, &json!({"only": ["tea"]}), true);
     let ben = Fixture::replica;
     assert_eq!(ben(&fixture).row_numbers(), [1, 2, 4, 6, 7, 8]);
     fixture.document.enter_input(FIRST_SHEET, at("A6"), "salt").unwrap();
     assert_eq!(ben(&fixture).row_numbers(), [1, 2, 4, 6, 7, 8]);
-    fixture.change_filter("again");
+    fixture.change_filter("reapply_filter");
     assert_eq!(ben(&fixture).row_numbers(), [1, 2, 4, 8], "the filter should extend to the first empty row");
     let mut other = ben(&fixture);
     other.set_condition(0, &Value::Null, false);
     assert_eq!((other.row_numbers().len(), ben(&other).row_numbers()), (8, vec![1, 2, 4, 8]));
-    fixture.change_filter("filter");
+    fixture.change_filter("toggle_filter");
     assert_eq!(ben(&fixture).row_numbers().len(), 8);
 }
 
 #[test]
 fn edits_skip_rows_hidden_by_a_filter() {
     let mut fixture = Fixture::filtered(TABLE);
-    fixture.set_condition(0, &json!({"values": ["tea"]}), false);
+    fixture.set_condition(0, &json!({"only": ["tea"]}), false);
     let range = |from, to| CellRange::between(at(from), at(to));
     let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
     let summary = Values::default().summary(sheet, range("B2", "B5")).unwrap();
@@ -126,7 +126,7 @@ fn filter_never_hides_or_lists_the_totals() {
         ("milk\t=B3+1\nmilk\t=B4+1", vec![1, 2, 6, 7, 8]),
     ] {
         let mut fixture = Fixture::filtered(&format!("What\tPrice\ntea\t3\nmilk\t2\n{end}"));
-        fixture.set_condition(0, &json!({"values": ["tea"]}), false);
+        fixture.set_condition(0, &json!({"only": ["tea"]}), false);
         assert_eq!(fixture.row_numbers(), visible, "{end}");
         let (workbook, sheet) = (fixture.document.workbook(), fixture.sheet());
         let choices = Values::default().filter_choices(workbook, sheet, &sheet.filter().unwrap().0, 0);
@@ -137,8 +137,9 @@ fn filter_never_hides_or_lists_the_totals() {
 #[test]
 fn saved_personal_filter_follows_its_cells_into_a_later_session() {
     let mut fixture = Fixture::filtered(TABLE);
-    fixture.set_condition(0, &json!({"values": ["milk"]}), false);
-    let saved = json!(fixture.user.saved_filters(fixture.document.workbook())[0]);
+    fixture.set_condition(0, &json!({"only": ["milk"]}), false);
+    let mut saved = json!(fixture.user.saved_filters(fixture.document.workbook())[0]);
+    saved["do"] = "restore_filter".into();
     let mut later = fixture.replica();
     later.run(json!({"do": "insert", "range": "A1", "axis": "rows"})).unwrap();
     assert!(later.run(saved.clone()).unwrap().edit.updates.is_empty());

@@ -17,12 +17,13 @@ struct Round {
 /// Returns the names of all commands. The list is obtained from serde, so new commands are included
 /// automatically.
 fn command_names() -> Vec<String> {
-    let variants = |unknown: Value| {
-        let error = serde_json::from_value::<Command>(unknown).unwrap_err().to_string();
-        Vec::from_iter(error.split('`').skip(3).step_by(2).map(str::to_owned))
-    };
-    let mut names = [json!({"do": "?"}), json!({"do": "table", "what": "?"})].map(variants).concat();
-    names.retain(|name| name != "table");
+    let unknown = json!({"do": "?"});
+    let errors = [
+        serde_json::from_value::<Command>(unknown.clone()).unwrap_err().to_string(),
+        serde_json::from_value::<crate::Gesture>(unknown).unwrap_err().to_string(),
+    ];
+    let variants = errors.iter().flat_map(|error| error.split('`').skip(3).step_by(2));
+    let mut names: Vec<String> = variants.map(str::to_owned).collect();
     names.extend(["paste_values", "paste_formats", "paste_transposed"].map(String::from));
     assert!(STRUCTURAL.iter().all(|name| names.contains(&name.to_string())), "{names:?}");
     names

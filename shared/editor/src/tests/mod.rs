@@ -5,6 +5,7 @@ mod duplicates;
 mod filters;
 mod intent;
 mod paste;
+mod public;
 mod records;
 mod sheets;
 
@@ -35,12 +36,7 @@ impl Fixture {
     }
 
     fn run(&mut self, command: Value) -> Result<CommandOutcome, CommandRejection> {
-        apply(
-            &mut self.document,
-            &Values::default(),
-            &mut self.user,
-            serde_json::from_value(command).unwrap(),
-        )
+        apply(&mut self.document, &Values::default(), &mut self.user, Command::from_app(&command).unwrap())
     }
 
     fn run_all(&mut self, commands: impl IntoIterator<Item = Value>) {
@@ -90,10 +86,10 @@ fn at(address: &str) -> Position {
 #[test]
 fn moving_a_cell_changes_its_address_but_not_its_id() {
     let mut fixture = Fixture::with_rows("a\nb\nc");
-    let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
+    let by_id = json!({"do": "type", "sheet": "s0", "cell": ["r1", 0], "text": "id"});
     fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();
     fixture.run(by_id.clone()).unwrap();
-    fixture.run(json!({"do": "type", "sheet": "sheet1", "at": "A2", "text": "address"})).unwrap();
+    fixture.run(json!({"do": "type", "sheet": "sheet1", "cell": "A2", "text": "address"})).unwrap();
     assert_eq!([fixture.input_text("A2"), fixture.input_text("A5")], ["address", "id"]);
     fixture.run(json!({"do": "delete", "range": "A5", "axis": "rows"})).unwrap();
     assert_eq!(fixture.run(by_id), Err(CommandRejection::Gone));
@@ -103,19 +99,20 @@ fn moving_a_cell_changes_its_address_but_not_its_id() {
         Err(EditError::NoSheet.into())
     );
     fixture.run(json!({"do": "add_sheet"})).unwrap();
-    assert_eq!(fixture.run(json!({"do": "clear", "range": "Sheet2!A1"})), Err(CommandRejection::NoCell));
+    let elsewhere = fixture.run(json!({"do": "clear", "range": "Sheet2!A1"}));
+    assert_eq!(elsewhere.unwrap_err().code(), CommandRejection::NoCell.code());
 }
 
 #[test]
 fn command_round_trips_through_json() {
     for command in [
-        json!({"do": "format", "range": "A1", "change": {"borders": ["outer", {"k": "double"}]}}),
-        json!({"do": "format", "sheet": "s0", "range": [[0, "c0"], "B2"], "change": "clear"}),
-        json!({"do": "replace", "text": "a", "with": "b", "match_case": true}),
-        json!({"do": "change_chart", "chart": "x", "at": "B2", "kind": "pie"}),
-        json!({"do": "table", "what": "condition", "col": 1, "condition": {"between": ["1", "2"]}}),
-        json!({"do": "table", "what": "restore", "header": "r0", "cols": ["c0", "c1"], "conditions": []}),
-        json!({"do": "undo"}),
+        json!({"do": "format", "range": "A1", "style": {"borders": {"sides": "outer", "line": "double"}}}),
+        json!({"do": "format", "sheet": "s0", "range": [[0, "c0"], "B2"], "style": {"fill": null}}),
+        json!({"do": "replace", "find": "a", "with": "b", "match_case": true}),
+        json!({"do": "change_chart", "chart": "x", "cell": "B2", "kind": "pie"}),
+        json!({"do": "set_filter", "range": "A1", "by": [{"column": "B", "condition": {"between": ["1", "2"]}}]}),
+        json!({"do": "sort", "range": "A1", "by": [{"column": {"index": 1}}, {"column": {"name": "B"}}]}),
+        json!({"do": "add_sheet"}),
     ] {
         let read: Command = serde_json::from_value(command).unwrap();
         assert_eq!(serde_json::from_str::<Command>(&serde_json::to_string(&read).unwrap()).unwrap(), read);
@@ -125,8 +122,8 @@ fn command_round_trips_through_json() {
 #[test]
 fn filter_changes_by_a_viewer_stay_local() {
     let mut fixture = Fixture::with_rows("n\n1\n2\n3");
-    let above = |limit: &str| json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": limit}, "everybody": true});
-    let toggle = json!({"do": "table", "what": "filter", "range": "A1"});
+    let above = |limit: &str| json!({"do": "filter_column", "col": 0, "condition": {"greater": limit}, "everybody": true});
+    let toggle = json!({"do": "toggle_filter", "range": "A1"});
     fixture.run(toggle.clone()).unwrap();
     assert!(!fixture.run(above("1")).unwrap().edit.updates.is_empty());
     let writer = std::mem::replace(
@@ -155,7 +152,7 @@ fn filter_changes_by_a_viewer_stay_local() {
 fn autofitting_several_columns_is_a_single_undo_step() {
     let mut fixture = Fixture::with_rows("a\tb\tc\td");
     let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().collect::<Vec<_>>();
-    fixture.run(json!({"do": "table", "what": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
+    fixture.run(json!({"do": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
     assert_eq!(widths(&fixture), [(0, 24.0), (1, 81.0), (2, 1000.0)]);
     fixture.run(json!({"do": "undo"})).unwrap();
     assert_eq!((widths(&fixture), fixture.input_text("A1")), (vec![], "a".into()));
@@ -175,7 +172,7 @@ fn command_size_limit_applies_only_in_a_shared_process() {
 #[test]
 fn selection_follows_moved_rows() {
     let mut fixture = Fixture::with_rows("a\nb\nc\nd");
-    let step = |range: &str, back| json!({"do": "table", "what": "move", "range": range, "axis": "rows", "back": back});
+    let step = |range: &str, back| json!({"do": "step", "range": range, "axis": "rows", "back": back});
     assert_eq!(
         fixture.run(step("A1", true)),
         Ok(CommandOutcome::default()),
@@ -187,8 +184,7 @@ fn selection_follows_moved_rows() {
         (Some(Selection { active: at("A2"), extent: at("A3") }), "c".into())
     );
 
-    let outline =
-        |change| json!({"do": "table", "what": "outline", "range": "2:3", "axis": "rows", "change": change});
+    let outline = |change| json!({"do": change, "range": "2:3", "axis": "rows"});
     fixture.user.selected = SelectedCells::from_selection(fixture.sheet(), Selection::cell(at("B2")));
     assert_eq!(fixture.run(outline("group")).unwrap().selection, None);
     assert_eq!(fixture.run(outline("collapse")).unwrap().selection, Some(Selection::cell(at("B4"))));
@@ -199,13 +195,13 @@ fn side_effects_are_reported_as_notices() {
     let mut fixture = Fixture::with_rows("tea\tteapot\nmilk");
     let mut notices = |command| fixture.run(command).map(|outcome| outcome.notices);
     let replaced = CommandNotice::Replaced { cells: 2, hidden: 0 };
-    assert_eq!(notices(json!({"do": "replace", "text": "tea", "with": "t"})), Ok(vec![replaced]));
+    assert_eq!(notices(json!({"do": "replace", "find": "tea", "with": "t"})), Ok(vec![replaced]));
     assert_eq!(notices(json!({"do": "merge", "range": "A1:B2"})), Ok(vec![CommandNotice::Emptied(2)]));
     for (strict, due) in
         [(false, Ok(vec![CommandNotice::Unlisted])), (true, Err(CommandRejection::NotListed))]
     {
         notices(json!({"do": "choices", "range": "D1", "source": "yes, no", "strict": strict})).unwrap();
-        assert_eq!(notices(json!({"do": "type", "at": "D1", "text": "maybe"})), due);
+        assert_eq!(notices(json!({"do": "type", "cell": "D1", "text": "maybe"})), due);
     }
     notices(json!({"do": "name_cells", "range": "D1", "name": "Answer"})).unwrap();
     assert_eq!(
@@ -225,12 +221,12 @@ fn formula_references_are_resolved_using_the_layout_at_edit_time() {
     assert_eq!(["=A1", "=SUM(B2:B", "=A1+", "=A1*2"].map(is_typing), [true, true, false, false]);
     assert_eq!(seen.layout_id(), fixture.document.workbook().layout_id());
 
-    fixture.run(json!({"do": "type", "at": "B9", "text": "x"})).unwrap();
+    fixture.run(json!({"do": "type", "cell": "B9", "text": "x"})).unwrap();
     fixture.document.set_author(AuthorId(2));
     fixture.document.insert_dimension(&home, Axis::Row, 0, 1).unwrap();
     assert_ne!(seen.layout_id(), fixture.document.workbook().layout_id());
     assert_eq!(draft.rebase(fixture.document.workbook()), Some(("=SUM(A10,\"A1".into(), vec![8])));
-    let sum = json!({"do": "type", "at": ["r3", "c0"], "text": "=SUM(A1:A3)"});
+    let sum = json!({"do": "type", "cell": ["r3", "c0"], "text": "=SUM(A1:A3)"});
     let mut sum: Command = serde_json::from_value(sum).unwrap();
     sum.rebase(&seen, fixture.document.workbook());
     apply(&mut fixture.document, &Values::default(), &mut fixture.user, sum).unwrap();
@@ -257,7 +253,7 @@ fn typed_formulas_are_stored_and_calculated() {
         ("=ROUND(A1/A2,2)", "2.67"),
     ];
     for (row, (formula, _)) in formulas.iter().enumerate() {
-        fixture.run(json!({"do": "type", "at": [row, 1], "text": formula})).unwrap();
+        fixture.run(json!({"do": "type", "cell": [row, 1], "text": formula})).unwrap();
     }
     let values = fixture.calculate();
     for (row, (formula, value)) in formulas.into_iter().enumerate() {
@@ -273,7 +269,7 @@ fn typed_formulas_are_stored_and_calculated() {
 #[test]
 fn sum_range_expands_when_a_value_is_entered_above_the_total() {
     for command in [
-        json!({"do": "type", "at": "A4", "text": "40"}),
+        json!({"do": "type", "cell": "A4", "text": "40"}),
         json!({"do": "paste", "range": "A4", "text": "40.0"}),
         // This command moves the cell that is cut later in the test.
         json!({"do": "paste", "range": "A4", "text": "40"}),
@@ -303,8 +299,7 @@ fn draft_formula_is_updated_when_another_user_moves_referenced_cells() {
         let home = fixture.sheet().id().clone();
         let draft = Draft::new("=SUM($B$2:D4", &[], fixture.document.workbook(), &home).unwrap();
         let followed = cells.map(|cell| {
-            let moved =
-                fixture.run(json!({"do": "table", "what": "move", "range": cell, "axis": axis})).unwrap();
+            let moved = fixture.run(json!({"do": "step", "range": cell, "axis": axis})).unwrap();
             assert_eq!(moved.edit.updates.len(), 1, "a move should be a single atomic update");
             draft.rebase(fixture.document.workbook()).map(|(text, _)| text)
         });

@@ -6,8 +6,7 @@ impl Fixture {
     /// Copies a range, and returns the text on the clipboard.
     fn copy(&mut self, range: &str) -> String {
         let (values, copy) = (self.calculate(), json!({"do": "copy", "range": range}));
-        let outcome =
-            apply(&mut self.document, &values, &mut self.user, serde_json::from_value(copy).unwrap());
+        let outcome = apply(&mut self.document, &values, &mut self.user, Command::from_app(&copy).unwrap());
         outcome.unwrap().copied.unwrap().text
     }
 
@@ -26,13 +25,13 @@ fn paste(range: &str, text: &str, mode: &str) -> Value {
 #[test]
 fn pasting_values_writes_the_exact_results_from_the_time_of_the_copy() {
     let mut fixture = Fixture::with_rows("3\n=A1*2\n=A1/8\n=\"007\"\n=1/0\n=SEQUENCE(2)");
-    fixture.run(json!({"do": "format", "range": "A3", "change": {"number": "0"}})).unwrap();
+    fixture.run(json!({"do": "format", "range": "A3", "style": {"number_format": "0"}})).unwrap();
     let text = fixture.copy("A:A");
     fixture.run_all([
         json!({"do": "delete", "range": "A1", "axis": "cols"}),
         json!({"do": "bold", "range": "C2"}),
         paste("C1", &text, "values"),
-        json!({"do": "type", "at": "D1", "text": "=SUM(C1:C7)"}),
+        json!({"do": "type", "cell": "D1", "text": "=SUM(C1:C7)"}),
     ]);
     assert_eq!(fixture.inputs("C1:C7"), "3|6|0.375|007|=#DIV/0!|1|2");
     assert!(fixture.style("C2").bold && fixture.style("C3").number_format.is_none());
@@ -60,7 +59,7 @@ fn formats_repeat_across_the_selection_and_leave_contents_and_links_alone() {
         [paste("B1:B3", "a\nb", "formats"), json!({"do": "paint_format", "from": "A1:A2", "range": "B1:B3"})]
     {
         let mut fixture = Fixture::with_rows("a\t1\nb\t=B1");
-        let link = |range| json!({"do": "format", "range": range, "change": {"link": "#C1"}});
+        let link = |range| json!({"do": "format", "range": range, "style": {"link": "#C1"}});
         let bold = |range| json!({"do": "bold", "range": range});
         fixture.run_all([bold("A1"), bold("B2"), bold("B4"), link("A1"), link("B2")]);
         fixture.run_all([json!({"do": "copy", "range": "A1:A2", "cut": true}), command]);

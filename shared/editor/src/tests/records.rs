@@ -27,7 +27,10 @@ fn cells(fixture: &Fixture) -> String {
 
 fn write(fixture: &mut Fixture, mut command: Value) -> Result<Vec<String>, &'static str> {
     command["table"] = "A1".into();
-    fixture.run(command).map(|outcome| outcome.records.unwrap().1).map_err(|rejection| rejection.code())
+    fixture
+        .run(command)
+        .map(|outcome| outcome.records.unwrap().1)
+        .map_err(|rejection| rejection.code().as_str())
 }
 
 fn ids(fixture: &Fixture) -> Vec<String> {
@@ -62,7 +65,7 @@ fn appended_row_joins_the_list_that_a_user_would_choose() {
         let mut fixture = sheet(before, None);
         let result = fixture.run(json!({"do": "append_rows", "values": [["new", 9]]}));
         assert_eq!(
-            result.map(|_| cells(&fixture)).map_err(|it| it.code()),
+            result.map(|_| cells(&fixture)).map_err(|it| it.code().as_str()),
             after.map(str::to_owned),
             "{before}"
         );
@@ -82,11 +85,11 @@ fn ids_survive_sorts_inserts_and_filters() {
             "item,count,double;tea,5,=B2*2;cake,1,=B3*2;jam,2,=B4*2;Total,=SUM(B2:B4),=SUM(C2:C4)"
         );
         for command in [
-            json!({"do": "table", "what": "sort", "range": "A2:C4", "by": [{"col": "A"}], "header": false}),
+            json!({"do": "sort", "range": "A2:C4", "by": [{"column": "A"}], "header": false}),
             json!({"do": "insert", "range": "A3", "axis": "rows"}),
             json!({"do": "set_values", "range": "A3", "values": [["fig", 8, "=B3*2"]]}),
-            json!({"do": "table", "what": "filter", "range": "A1"}),
-            json!({"do": "table", "what": "condition", "col": "B", "condition": "empty", "everybody": true}),
+            json!({"do": "toggle_filter", "range": "A1"}),
+            json!({"do": "filter_column", "col": "B", "condition": "empty", "everybody": true}),
         ] {
             fixture.run(command).unwrap();
         }
@@ -110,7 +113,7 @@ fn neighboring_list_is_independent() {
     let mut fixture = sheet("a,b,,c,d;x,1,,q,3;y,2,,p,4", None);
     let before = ids(&fixture);
     fixture
-        .run(json!({"do": "table", "what": "sort", "range": "D2:E3", "by": [{"col": "D"}], "header": false}))
+        .run(json!({"do": "sort", "range": "D2:E3", "by": [{"column": {"index": "D"}}], "header": false}))
         .unwrap();
     assert_eq!(ids(&fixture), before);
     write(&mut fixture, json!({"do": "delete_records", "ids": [before[0]]})).unwrap();
@@ -170,7 +173,7 @@ fn timestamps_become_dates_in_utc() {
 fn revision_after_local_edits_equals_that_of_a_fresh_copy() {
     let mut fixture = sheet(ORDERS, None);
     for command in [
-        json!({"do": "type", "at": "B2", "text": "4"}),
+        json!({"do": "type", "cell": "B2", "text": "4"}),
         json!({"do": "clear", "range": "A2:C3"}),
         json!({"do": "undo"}),
     ] {

@@ -30,18 +30,18 @@ fn copy_has_everything_that_the_original_has() {
     let mut fixture = Fixture::with_rows("What\tPrice\nc\t3\t\tbeside\nb\t2\na\t1\nx\t9\nTotal\t=SUM(B2:B5)");
     fixture.run_all([
         json!({"do": "add_sheet"}),
-        json!({"do": "type", "at": "A300", "text": "=Sheet2!A1"}),
+        json!({"do": "type", "cell": "A300", "text": "=Sheet2!A1"}),
         json!({"do": "insert", "range": "A200", "axis": "rows"}),
-        json!({"do": "note", "at": "A2", "text": "Why?"}),
+        json!({"do": "note", "cell": "A2", "text": "Why?"}),
         json!({"do": "bold", "range": "A2"}),
-        json!({"do": "table", "what": "sort", "range": "A1", "by": [{"col": 0}]}),
-        json!({"do": "table", "what": "move", "range": "A2", "axis": "rows"}),
+        json!({"do": "sort", "range": "A1", "by": [{"column": "A"}]}),
+        json!({"do": "step", "range": "A2", "axis": "rows"}),
         json!({"do": "delete", "range": "A5", "axis": "rows"}),
         json!({"do": "merge", "range": "A8:B9"}),
         json!({"do": "resize", "range": "B1", "axis": "cols", "pixels": 50}),
-        json!({"do": "freeze_panes", "at": "B2"}),
+        json!({"do": "freeze_panes", "cell": "B2"}),
         json!({"do": "choices", "range": "F1", "source": "yes, no"}),
-        json!({"do": "add_rule", "range": "B2:B4", "test": "formula", "values": ["=B2>1"], "style": {}}),
+        json!({"do": "add_rule", "range": "B2:B4", "test": "formula", "operands": ["=B2>1"], "style": {}}),
         json!({"do": "insert_chart", "range": "A1:B4"}),
         json!({"do": "change_sheet", "change": {"hides_grid": true}}),
         json!({"do": "duplicate_sheet"}),
@@ -65,7 +65,7 @@ fn concurrent_copies_calculate_with_their_own_tables_and_names() {
         json!({"do": "make_table", "range": "A1"}),
         json!({"do": "name_cells", "range": "A2", "name": "Rate"}),
         json!({"do": "define_name", "name": "Twice", "formula": "=Rate*2"}),
-        json!({"do": "type", "at": "D1", "text": formula}),
+        json!({"do": "type", "cell": "D1", "text": formula}),
         json!({"do": "choices", "range": "F1", "source": "=A2:A3"}),
     ]);
     fixture.run_twice(json!({"do": "duplicate_sheet"}));
@@ -83,7 +83,7 @@ fn concurrent_copies_calculate_with_their_own_tables_and_names() {
 fn undo_removes_a_copy_unless_another_user_has_edited_it() {
     let mut fixture = Fixture::with_rows("n\n1");
     let [undo, redo] = ["undo", "redo"].map(|name| json!({"do": name}));
-    let edit = json!({"do": "type", "sheet": COPY, "at": "A2", "text": "2"});
+    let edit = json!({"do": "type", "sheet": COPY, "cell": "A2", "text": "2"});
     let counts = |it: &Fixture| (it.tabs().len(), it.document.workbook().names().count());
     fixture.run_all([json!({"do": "make_table", "range": "A1"}), json!({"do": "duplicate_sheet"})]);
     fixture.run_all([edit.clone(), undo.clone(), undo.clone()]);
@@ -100,7 +100,7 @@ fn sheet_can_move_between_concurrently_added_sheets() {
     let mut fixture = Fixture::with_rows("x");
     fixture.run_twice(json!({"do": "add_sheet"}));
     for to in [1, 0, 9, 1] {
-        fixture.run(json!({"do": "move_sheet", "sheet": "Sheet1", "to": to})).unwrap();
+        fixture.run(json!({"do": "move_sheet", "sheet": "Sheet1", "position": to})).unwrap();
         assert_eq!(fixture.tabs()[to.min(2)], "Sheet1");
     }
 }

@@ -214,7 +214,9 @@ impl<'f> Reader<'f> {
                 self.read.record_loss(LossKind::ExactSource, name);
             }
         }
+        let has_markdown = matches!(&*ending, "docx" | "html" | "htm" | "md" | "markdown");
         let title = if title.trim().is_empty() { name } else { title }.replace(char::is_control, " ");
+        let title = rustidocs_markdown::title_for_import(&title, has_markdown);
         Ok(self.read.notes.push_mut(Note { title, ..note }))
     }
 

@@ -55,6 +55,7 @@ mod topology;
 mod watch;
 
 pub use address::Address;
+pub use admin::QueryError;
 pub use command::Command;
 pub use config::ClientConfig;
 pub use durability::DurabilityGuarantee;

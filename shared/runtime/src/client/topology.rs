@@ -15,7 +15,7 @@ use super::nodes::Lane;
 use super::slot_map::SlotMap;
 use crate::time::{Duration, Instant, sleep, timeout};
 use shared::limits::CLUSTER_NODES_MAX;
-use shared::resp::Value;
+use shared::resp::{ServerError, Value};
 use shared::slot::Slot;
 
 /// Minimum interval between slot map refreshes, so that a burst of redirects triggers only one refresh.
@@ -132,13 +132,13 @@ enum TopologyReply {
 async fn query_topology(core: &Core, node: &Address) -> Result<TopologyReply, ClientError> {
     // A standalone server replies that cluster support is disabled. A server that predates Redis Cluster does
     // not recognize the command.
-    let is_standalone = |why: &str| {
-        why.contains("cluster support disabled") || why.to_ascii_lowercase().starts_with("unknown command")
+    let is_standalone = |error: &ServerError| {
+        error.is_cluster_disabled() || error.detail().to_ascii_lowercase().starts_with("unknown command")
     };
     for question in ["SHARDS", "SLOTS"] {
         let reply = send_query(core, node, Command::new("CLUSTER").arg(question)).await?;
         let map = match (&reply, question) {
-            (Value::Error(error), _) if is_standalone(error.detail()) => return query_role(core, node).await,
+            (Value::Error(error), _) if is_standalone(error) => return query_role(core, node).await,
             // Servers before Redis 7 lack `SHARDS`.
             (Value::Error(error), "SHARDS") if error.code() == "ERR" => continue,
             (Value::Error(error), _) => return Err(error.clone().into()),

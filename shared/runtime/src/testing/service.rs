@@ -5,6 +5,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
+use shared::names::API_PREFIX;
+
 use super::process::Process;
 use super::transcript::RecordedStream;
 use super::{binary, ports};
@@ -97,6 +99,11 @@ impl Service {
         format!("127.0.0.1:{}", self.port)
     }
 
+    /// Returns the URL of a path, as in [`full_path`].
+    pub fn url(&self, path: &str) -> String {
+        format!("http://{}{}", self.address(), full_path(path))
+    }
+
     /// Sends a GET request. Returns the raw response headers and body, or `None` if there is no response.
     pub fn get(&self, path: &str) -> Option<String> {
         self.request("GET", path, "")
@@ -105,6 +112,7 @@ impl Service {
     /// Sends a request with a JSON body. Returns the response headers and body, or `None` if there is no
     /// response.
     pub fn request(&self, method: &str, path: &str, body: &str) -> Option<String> {
+        let path = full_path(path);
         let address = SocketAddr::from(([127, 0, 0, 1], self.port));
         let mut stream = RecordedStream::new(TcpStream::connect(address).ok()?, address);
         stream.set_read_timeout(Some(Duration::from_secs(20))).ok()?;
@@ -119,5 +127,28 @@ impl Service {
         let mut answer = Vec::with_capacity(8 * 1024);
         stream.read_to_end(&mut answer).ok()?;
         Some(String::from_utf8_lossy(&answer).into_owned())
+    }
+}
+
+/// Adds the API's prefix to a path such as `/documents`. Other paths, such as `/healthz`, are unchanged.
+pub fn full_path(path: &str) -> String {
+    const UNPREFIXED: [&str; 13] = [
+        "",
+        "api",
+        "assets",
+        "d",
+        "healthz",
+        "help",
+        "hocuspocus",
+        "licences",
+        "mcp",
+        "metrics",
+        "oidc",
+        "service-worker.js",
+        "ws",
+    ];
+    match path.split(['/', '?']).nth(1) {
+        Some(first) if !UNPREFIXED.contains(&first) => format!("{API_PREFIX}{path}"),
+        _ => path.to_owned(),
     }
 }

@@ -34,7 +34,7 @@ use crate::{
     Axis, Cell, Dimension, DimensionKey, EditError, Locale, Position, SheetDocument, SheetEdit, formula, key,
 };
 
-/// The maximum number of conflicts that can be listed or resolved at once.
+/// The maximum number of conflicts that can be shown or resolved at once.
 pub const CONFLICTS_LISTED_MAX: usize = 100;
 
 /// The maximum length of a listed value, in characters.
@@ -102,9 +102,14 @@ pub enum ConflictSide {
 }
 
 impl SheetDocument {
-    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. Returns an empty list
-    /// if the document is corrupt.
+    /// Lists the first [`CONFLICTS_LISTED_MAX`] unresolved conflicts, with numbers and dates formatted for
+    /// `locale`. Returns an empty list if the document is corrupt.
     pub fn conflicts(&self, locale: &Locale) -> Conflicts {
+        self.conflicts_up_to(CONFLICTS_LISTED_MAX, locale)
+    }
+
+    /// Like [`SheetDocument::conflicts`], with another limit.
+    pub fn conflicts_up_to(&self, limit: usize, locale: &Locale) -> Conflicts {
         let sheets = self.workbook.sheets();
         let place = |record: &RecordKey| {
             (sheets.iter().position(|sheet| *sheet.id() == record.sheet), self.record_position(record))
@@ -115,7 +120,7 @@ impl SheetDocument {
         let tears = self.tears.open().filter_map(|(id, tear)| self.describe_move_conflict(id, tear));
         let listed = self.document.read(|txn| {
             let values = open.iter().map(|record| self.describe_conflict(txn, record, locale));
-            tears.chain(values).take(CONFLICTS_LISTED_MAX).collect()
+            tears.chain(values).take(limit).collect()
         });
         listed.map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total })
     }

@@ -8,17 +8,21 @@ use crate::grid::range::Position;
 
 /// A search query.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(default)]
 pub struct SearchQuery {
     /// The text to find. An empty string matches nothing.
+    #[serde(rename = "find")]
     pub text: String,
     /// Whether the search is case-sensitive.
+    #[serde(default)]
     pub match_case: bool,
     /// Whether the entire cell must match.
+    #[serde(default)]
     pub whole_cell: bool,
     /// Whether to search formulas as well as their results.
+    #[serde(default)]
     pub formulas: bool,
     /// Whether to search all sheets, not just the active one.
+    #[serde(default)]
     pub all_sheets: bool,
 }
 

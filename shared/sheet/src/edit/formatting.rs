@@ -10,13 +10,15 @@ use yrs::Any;
 
 use super::merges::non_empty_cells;
 use super::{Axis, CellRange, EditError};
+use crate::action::FontStyle;
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
 use crate::{Cell, CellInput, DimensionKey, SheetDocument, SheetEdit};
 
-/// A cell style change. Web clients send it as JSON, such as `{"fill":"#fbd5d5"}`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(rename_all = "snake_case")]
+/// A change to one property of a cell style.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StyleChange {
+    /// Turns bold, italic, underline or strikethrough on or off.
+    FontStyle(FontStyle, bool),
     /// Text color, as `#rrggbb`. `None` for the default.
     Color(Option<String>),
     /// Fill color, as `#rrggbb`. `None` for the default.
@@ -39,6 +41,8 @@ pub enum StyleChange {
     Font(Option<String>),
     /// Increases (true) or decreases (false) the indent by one step.
     Indent(bool),
+    /// Sets the indent level.
+    IndentLevel(u8),
     /// Link target: a URL, an email address or `#Sheet2!B7`. `None` removes the link.
     Link(Option<String>),
     /// Clears all formatting.
@@ -74,8 +78,11 @@ const BOTTOM: Side = |borders| &mut borders.bottom;
 const LEFT: Side = |borders| &mut borders.left;
 
 impl StyleChange {
-    fn apply(&self, style: &mut Style) {
+    /// Applies the change to one cell's style. Borders are skipped.
+    pub fn apply(&self, style: &mut Style) {
         match self {
+            StyleChange::FontStyle(font, is_on) => *font.flag_mut(style) = *is_on,
+            StyleChange::IndentLevel(level) => style.indent = (*level > 0).then_some(*level),
             StyleChange::Color(color) => style.color.clone_from(color),
             StyleChange::Fill(fill) => style.fill.clone_from(fill),
             StyleChange::Align(align) => style.align = *align,

@@ -122,7 +122,12 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    fn validate_sheet_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
+    /// Returns the name as it would be stored for the sheet with the id `own`, or for a new sheet.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`EditError::Name`] if the name is taken or not allowed.
+    pub fn validate_sheet_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
         let name = name.trim();
         let taken = self.workbook.sheet_by_name(name).is_some_and(|other| Some(&**other.id()) != own);
         let usable = !name.is_empty()

@@ -97,7 +97,7 @@ impl Announcements {
         if !String::from_utf8_lossy(&self.requests.borrow()).contains(word) {
             return Some("webhook");
         }
-        let found = get(&world.services[0].name, &format!("/documents?search={word}")).await;
+        let found = get(&world.services[0].name, &format!("/api/v1/documents?search={word}")).await;
         found.is_none_or(|found| !found.contains(id.as_str())).then_some("search index")
     }
 }

@@ -94,8 +94,11 @@ async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<
         readings.push((desk.computer.name.clone(), shown));
     }
     for service in &world.services {
-        let read =
-            timeout(READING, get(&service.name, &format!("/documents/{}?format=text", world.document))).await;
+        let read = timeout(
+            READING,
+            get(&service.name, &format!("/api/v1/documents/{}/content?as=text", world.document)),
+        )
+        .await;
         readings.push((service.name.clone(), read.ok().flatten()));
     }
     readings.push(("the state and log reader".to_owned(), read_stored(world, client).await));

@@ -233,7 +233,10 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         line("slave_read_only", &"1");
         line("replica_announced", &"1");
         if let Some(bus) = &node.bus {
-            line("election_blocked_by", &bus.read(|engine| engine.election_obstacle()).unwrap_or_default());
+            let (is_eligible, obstacle) =
+                bus.read(|engine| (engine.is_eligible_replica(), engine.election_obstacle()));
+            line("election_eligible", &u8::from(is_eligible));
+            line("election_blocked_by", &obstacle.unwrap_or_default());
         }
     } else {
         line("role", &"master");

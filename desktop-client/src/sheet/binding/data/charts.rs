@@ -13,7 +13,8 @@ use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_editor::{ChartUpdate, Operation};
 use rustidocs_sheet::{CellRange, Chart};
 
-use crate::i18n::{msgid, tr, tr_dynamic, trn};
+use crate::i18n::{msgid, tr, trn};
+use crate::session::error_message::error_message;
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::Binding;
 use crate::sheet::chart_dialog::{self, kind_name};
@@ -188,7 +189,7 @@ impl Binding {
             ChartEvent::Step(direction) => {
                 let size = self.parts.grid.read(|model| model.size());
                 let moved = Selection::cell(at).move_by(direction, 1, false, size).active;
-                self.change_chart(id, ChartUpdate { at: Some(moved.into()), ..ChartUpdate::default() });
+                self.change_chart(id, ChartUpdate { cell: Some(moved.into()), ..ChartUpdate::default() });
                 self.parts.grid.reveal(moved);
             }
             ChartEvent::Move(across, down) => {
@@ -196,7 +197,7 @@ impl Binding {
                     row: nearest_index(&model.rows, at.row, chart.offset[1], down),
                     col: nearest_index(&model.cols, at.col, chart.offset[0], across),
                 });
-                self.change_chart(id, ChartUpdate { at: Some(moved.into()), ..ChartUpdate::default() });
+                self.change_chart(id, ChartUpdate { cell: Some(moved.into()), ..ChartUpdate::default() });
             }
             ChartEvent::Grow(across, down) => {
                 let [width, height] = chart.size.map(f64::from);
@@ -252,7 +253,7 @@ impl Binding {
 /// Renders a chart, or returns a message explaining why it cannot be rendered.
 fn render_chart(plot: Result<Plot, PlotError>, is_dark: bool, scale: i32) -> Result<Pixels, String> {
     let drawn = plot.and_then(|plot| Ok((plot.svg(is_dark)?, plot.size)));
-    let (svg, size) = drawn.map_err(|why| tr_dynamic(&why.to_string()))?;
+    let (svg, size) = drawn.map_err(|why| error_message(&why.code(), &why.to_string()))?;
     let [width, height] = size.map(|pixels| pixels as i32 * scale);
     let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from_owned(svg));
     let picture = Pixbuf::from_stream_at_scale(&stream, width, height, true, gio::Cancellable::NONE);
@@ -273,7 +274,7 @@ fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
             let parts = [&plot.title[..], kind_name(plot.kind), &count];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
         }
-        Err(why) => tr_dynamic(&why.to_string()),
+        Err(why) => error_message(&why.code(), &why.to_string()),
     }
 }
 

@@ -71,7 +71,7 @@ impl Binding {
         }
         let (query, sheet) = (self.finding.borrow().query.clone(), self.shown.borrow().clone());
         let at = only_here.then(|| self.selection().active.into());
-        let replaced = self.run_now(&sheet, Operation::Replace { query, with, at });
+        let replaced = self.run_now(&sheet, Operation::Replace { query, with, cell: at });
         let outcome = replaced.inspect_err(|refusal| self.show_rejection(refusal)).ok()?;
         let counts = outcome.notices.iter().find_map(|notice| match notice {
             CommandNotice::Replaced { cells, hidden } => Some((*cells, *hidden)),

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::Operation;
+use rustidocs_editor::{Gesture, Operation};
 use rustidocs_sheet::SheetId;
 use rustidocs_sheet::data::names::is_valid_name;
 
@@ -36,7 +36,7 @@ impl Binding {
             self.go_to(&sheet, range);
             self.focus();
         } else if !is_known && self.editable.get() && is_valid_name(name) {
-            self.run(Operation::NameCells { range: self.range_ref(), name: name.to_owned() });
+            self.run(Gesture::NameCells { range: self.range_ref(), name: name.to_owned() });
             self.focus();
             self.show_message(tr!("The selected range is now named “{name}”.", name));
         } else {

@@ -107,7 +107,7 @@ impl Binding {
             match at {
                 Some((row, col)) if binding.editable.get() => {
                     let at = Position { row, col }.into();
-                    binding.run_with_callback(&sheet, Operation::Note { at, text }, |_| {});
+                    binding.run_with_callback(&sheet, Operation::Note { cell: at, text }, |_| {});
                 }
                 // The note editor is already closed, so show the user the unsaved text along with the error.
                 _ if !text.is_empty() => {
@@ -161,7 +161,7 @@ impl Binding {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             if let Some((row, col)) = at {
                 let (at, text) = (Position { row, col }.into(), word.typed.clone());
-                binding.run_with_callback(&sheet, Operation::Type { at, text }, |_| {});
+                binding.run_with_callback(&sheet, Operation::Type { cell: at, text }, |_| {});
             }
         });
         popover.connect_closed(weak::signal(self, |binding| binding.focus()));

@@ -2,8 +2,7 @@
 
 use std::rc::Rc;
 
-use rustidocs_editor::TableOperation;
-use rustidocs_editor::table_command::OutlineChange;
+use rustidocs_editor::Operation;
 use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::outline::OutlineGroup;
@@ -31,16 +30,21 @@ impl Binding {
 
     /// Groups or ungroups the selected rows or columns.
     pub(crate) fn group(self: &Rc<Self>, axis: Axis, grouped: bool) {
-        let change = if grouped { OutlineChange::Group } else { OutlineChange::Ungroup };
-        self.run_table_operation(TableOperation::Outline { range: self.range_ref(), axis, change });
+        let range = self.range_ref();
+        self.run(if grouped { Operation::Group { range, axis } } else { Operation::Ungroup { range, axis } });
     }
 
     /// Collapses or expands the group that contains `lines`, which defaults to the selected rows or columns.
     pub(crate) fn collapse(self: &Rc<Self>, lines: Option<DimensionRange>, collapsed: bool) {
         let selection = self.selection();
         let lines = lines.unwrap_or_else(|| DimensionRange::from_selection(self.selected_axis(), &selection));
-        let change = if collapsed { OutlineChange::Collapse } else { OutlineChange::Expand };
-        self.run_table_operation(TableOperation::Outline { range: lines.into(), axis: lines.axis, change });
+        let range = lines.into();
+        let axis = lines.axis;
+        self.run(if collapsed {
+            Operation::Collapse { range, axis }
+        } else {
+            Operation::Expand { range, axis }
+        });
     }
 
     /// The row and column groups shown in the grid.

@@ -6,8 +6,8 @@ use gtk::gdk;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::Values;
-use rustidocs_editor::table_command::{SortBy, TypedCondition};
-use rustidocs_editor::{Command, CommandRejection, Operation, TableOperation};
+use rustidocs_editor::table_command::TypedCondition;
+use rustidocs_editor::{Command, CommandRejection, Gesture, Operation, SavedFilter};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, Condition, Sheet, Workbook};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
@@ -46,15 +46,14 @@ pub(crate) const ACTIONS: &[(&str, ActionFn)] = &[
 impl Binding {
     pub(crate) fn handle_dimension_event(self: &Rc<Self>, event: DimensionEvent) {
         self.end_typing();
-        let fill = |into, copies| TableOperation::Autofill { from: self.range_ref(), into, copies };
         match event {
             DimensionEvent::FillTo { into, copies } => {
-                self.run_table_operation(fill(Some(into.into()), copies))
+                self.run(Operation::Autofill { from: self.range_ref(), range: into.into(), repeat: copies })
             }
-            DimensionEvent::FillDown => self.run_table_operation(fill(None, false)),
+            DimensionEvent::FillDown => self.run(Gesture::AutofillDown { from: self.range_ref() }),
             DimensionEvent::MoveTo(axis, to) => {
-                let (range, to) = (self.range_ref(), Some(to.into()));
-                self.run_table_operation(TableOperation::Move { range, axis, to, back: false });
+                let before = DimensionRange { axis, at: to, count: 1 }.into();
+                self.run(Operation::Move { range: self.range_ref(), axis, before });
             }
             DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
             DimensionEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
@@ -70,56 +69,55 @@ impl Binding {
 
     /// Connects the filter bar.
     pub(crate) fn attach_filter(self: &Rc<Self>) {
-        let change = |operation: TableOperation| {
+        let change = |gesture: Gesture| {
             weak::callback(self, move |binding| {
-                let operation = operation.clone();
-                binding.run_with_values(binding.selection(), |_| operation);
+                let gesture = gesture.clone();
+                binding.run_with_values(binding.selection(), |_| gesture);
             })
         };
-        self.parts.filter.connect(change(TableOperation::Again), change(TableOperation::ShowAll));
-    }
-
-    pub(crate) fn run_table_operation(self: &Rc<Self>, operation: TableOperation) {
-        self.run(Operation::Table(operation));
+        self.parts.filter.connect(change(Gesture::ReapplyFilter), change(Gesture::ShowAll));
     }
 
     /// Runs an operation once recalculation has finished, passing it the updated position of `cells`.
-    pub(crate) fn run_with_values(
+    pub(crate) fn run_with_values<O: Into<Operation>>(
         self: &Rc<Self>,
         cells: Selection,
-        operation: impl FnOnce(Selection) -> TableOperation + 'static,
+        operation: impl FnOnce(Selection) -> O + 'static,
     ) {
-        self.with_values(cells, |binding, _, cells| binding.run_table_operation(operation(cells)));
+        self.with_values(cells, |binding, _, cells| binding.run(operation(cells)));
     }
 
     fn fill_from_first(self: &Rc<Self>, axis: Axis) {
-        self.run(Operation::Fill { range: self.range_ref(), axis });
+        self.run(Gesture::Fill { range: self.range_ref(), axis });
     }
 
     fn insert_after(self: &Rc<Self>, axis: Axis) {
-        self.run_table_operation(TableOperation::InsertAfter { range: self.range_ref(), axis });
+        self.run(Gesture::InsertAfter { range: self.range_ref(), axis });
     }
 
     fn move_by_one(self: &Rc<Self>, axis: Axis, back: bool) {
-        self.run_table_operation(TableOperation::Move { range: self.range_ref(), axis, to: None, back });
+        self.run(Gesture::Step { range: self.range_ref(), axis, back });
     }
 
     pub(crate) fn freeze(self: &Rc<Self>, axis: Axis) {
         let lines = DimensionRange::from_selection(axis, &self.selection());
-        self.run_table_operation(TableOperation::Freeze { axis, count: lines.at + lines.count });
+        let count = Some(lines.at + lines.count);
+        self.run(match axis {
+            Axis::Row => Operation::Freeze { rows: count, cols: None },
+            Axis::Col => Operation::Freeze { rows: None, cols: count },
+        });
     }
 
     fn unfreeze(self: &Rc<Self>) {
-        self.run_table_operation(TableOperation::Freeze { axis: Axis::Row, count: 0 });
-        self.run_table_operation(TableOperation::Freeze { axis: Axis::Col, count: 0 });
+        self.run(Operation::Freeze { rows: Some(0), cols: Some(0) });
     }
 
     // Sorting
 
-    pub(crate) fn sort_by_active_column(self: &Rc<Self>, down: bool) {
-        self.run_with_values(self.selection(), move |cells| {
-            let by = vec![SortBy { col: cells.active.col.into(), down }];
-            TableOperation::Sort { range: cells.into(), by, header: None }
+    pub(crate) fn sort_by_active_column(self: &Rc<Self>, descending: bool) {
+        self.run_with_values(self.selection(), move |cells| Gesture::QuickSort {
+            range: cells.into(),
+            descending,
         });
     }
 
@@ -131,7 +129,8 @@ impl Binding {
             let Some(table) = table.flatten() else {
                 return binding.show_rejection(&CommandRejection::NoTable);
             };
-            let (binding, answer) = (Rc::clone(binding), open(&window, table));
+            let binding = Rc::clone(binding);
+            let answer = open(&window, table);
             relm4::spawn_local(async move {
                 answer.await.map(|it| binding.run_with_values(binding.selection(), it))
             });
@@ -141,12 +140,13 @@ impl Binding {
     // Filtering
 
     /// Restores a personal filter from an earlier session, once the formulas have been calculated.
-    pub(crate) fn restore_filter(self: &Rc<Self>, Command { sheet, operation }: Command) {
+    pub(crate) fn restore_filter(self: &Rc<Self>, filter: SavedFilter) {
+        let Command { sheet, operation } = filter.into();
         self.with_values(self.selection(), |it, _, _| it.run_with_callback(&sheet.into(), operation, |_| {}));
     }
 
     pub(crate) fn toggle_filter(self: &Rc<Self>) {
-        self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
+        self.run_with_values(self.selection(), |cells| Gesture::ToggleFilter { range: cells.into() });
     }
 
     pub(crate) fn set_condition(
@@ -155,7 +155,7 @@ impl Binding {
         condition: Option<TypedCondition>,
         everybody: bool,
     ) {
-        self.run_with_values(self.active_row_cell(col), move |cell| TableOperation::Condition {
+        self.run_with_values(self.active_row_cell(col), move |cell| Gesture::FilterColumn {
             col: cell.active.col.into(),
             condition,
             everybody,
@@ -182,7 +182,8 @@ impl Binding {
                 _ => Default::default(),
             };
             let choices = values.filter_choices(workbook, sheet, &filter, col);
-            let (for_all, editable) = (!is_own, self.editable.get());
+            let for_all = !is_own;
+            let editable = self.editable.get();
             Some((row, ColumnFilter { condition, limits, choices, for_all, editable }))
         };
         let Some((row, column)) = self.with_sheet(read).flatten() else { return };
@@ -234,6 +235,6 @@ impl Binding {
             (col.into(), widths.fold(0.0, f64::max))
         };
         let widths = (cols.at..).take(cols.count.min(FITTED_COLS_MAX)).map(measure).collect();
-        self.run_table_operation(TableOperation::Fit { widths });
+        self.run(Gesture::Fit { widths });
     }
 }

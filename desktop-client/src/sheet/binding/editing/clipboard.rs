@@ -6,8 +6,8 @@ use std::time::Duration;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use rustidocs_editor::Operation;
 use rustidocs_editor::outcome::ClipboardContent;
+use rustidocs_editor::{Gesture, Operation};
 use rustidocs_sheet::{Cell, CellRange, PasteMode, Sheet, SheetId};
 
 use super::background::OrderSnapshot;
@@ -30,8 +30,7 @@ impl Binding {
     /// Copies the selected cells. If `cut` is true, they are marked as cut but stay in place until pasted.
     pub(crate) fn copy(self: &Rc<Self>, cut: bool) {
         let has_formulas = |sheet: &Sheet| sheet.cells().any(|(_, cell)| matches!(cell, Cell::Formula(_)));
-        let copy =
-            move |it: &Rc<Self>, cells: Selection| it.run(Operation::Copy { range: cells.into(), cut });
+        let copy = move |it: &Rc<Self>, cells: Selection| it.run(Gesture::Copy { range: cells.into(), cut });
         match self.with_sheet(|_, sheet| has_formulas(sheet)) {
             // Outdated results would be pasted as values.
             Some(true) => self.with_values(self.selection(), move |it, _, cells| copy(it, cells)),

@@ -8,7 +8,7 @@ use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::users::AccessRole;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{
-    CommandNotice, CommandOutcome, CommandRejection, EditorUser, Operation, TableOperation, apply,
+    CommandNotice, CommandOutcome, CommandRejection, EditorUser, Gesture, Operation, apply,
 };
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::document::changes::PARTIAL;
@@ -16,15 +16,16 @@ use rustidocs_sheet::{EditError, Selection, SheetEdit, SheetId};
 
 use super::background::OrderSnapshot;
 use crate::i18n::{interpolate, tr, trn};
+use crate::session::error_message::error_message;
 use crate::session::notice::to_sentence;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::grid::GridEvent;
 
 impl Binding {
     /// Runs an operation on the current sheet.
-    pub(crate) fn run(self: &Rc<Self>, operation: Operation) {
+    pub(crate) fn run(self: &Rc<Self>, operation: impl Into<Operation>) {
         let sheet = self.shown.borrow().clone();
-        self.run_with_callback(&sheet, operation, |_| {});
+        self.run_with_callback(&sheet, operation.into(), |_| {});
     }
 
     /// Runs an operation, shows the result, and calls `then` unless the operation was rejected. A slow
@@ -39,19 +40,21 @@ impl Binding {
         if is_edit && !self.editable.get() {
             return;
         }
-        let is_restoring = matches!(operation, Operation::Table(TableOperation::Restore(_)));
+        let is_restoring = matches!(operation, Operation::Gesture(Gesture::RestoreFilter(_)));
         let has_formula = operation.formula().is_some();
         let places = match operation {
-            Operation::Undo | Operation::Redo => OrderSnapshot::ANY,
+            Operation::Gesture(Gesture::Undo | Gesture::Redo) => OrderSnapshot::ANY,
             _ if has_formula => self.full_order_snapshot(),
             _ => self.order_snapshot(sheet),
         };
-        let (sheet, selection) = (sheet.clone(), self.selection());
+        let sheet = sheet.clone();
+        let selection = self.selection();
         // Edits that are being merged in the background are not on screen yet.
         let seen = self.seen.borrow().clone().filter(|_| self.is_busy());
         let run = move |binding: &Rc<Binding>| {
-            let (mut user, values, command) =
-                (EditorUser { seen, ..binding.user() }, binding.latest_values(), operation.on_sheet(&sheet));
+            let mut user = EditorUser { seen, ..binding.user() };
+            let values = binding.latest_values();
+            let command = operation.on_sheet(&sheet);
             binding.run_job(
                 move |document| (apply(document, &values, &mut user, command), user),
                 move |binding, (outcome, user)| {
@@ -61,8 +64,9 @@ impl Binding {
                         Ok(outcome) => {
                             let next = outcome.selection;
                             binding.show_outcome(outcome);
-                            next.into_iter()
-                                .for_each(|next| binding.apply_command_selection(&sheet, selection, next));
+                            if let Some(next) = next {
+                                binding.apply_command_selection(&sheet, selection, next);
+                            }
                             then(binding);
                         }
                         // The table may have been deleted since the last session.
@@ -97,7 +101,8 @@ impl Binding {
         if !self.is_order_unchanged(&places) {
             return Err(EditError::Moved.into());
         }
-        let (mut user, values) = (EditorUser { seen, ..self.user() }, self.latest_values());
+        let mut user = EditorUser { seen, ..self.user() };
+        let values = self.latest_values();
         let mut replica = self.replica.borrow_mut();
         let document = replica.document().ok_or(EditError::Broken(EnginePanic))?;
         apply(document, &values, &mut user, operation.on_sheet(sheet))
@@ -140,7 +145,8 @@ impl Binding {
     fn offer_undo(self: &Rc<Self>, words: &str) {
         let overlay = self.parts.grid.ancestor(adw::ToastOverlay::static_type());
         let Some(overlay) = overlay.and_downcast::<adw::ToastOverlay>() else { return };
-        let (toast, binding) = (crate::ui::toast(words), Rc::downgrade(self));
+        let toast = crate::ui::toast(words);
+        let binding = Rc::downgrade(self);
         toast.set_button_label(Some(tr("Undo")));
         toast.connect_button_clicked(move |_| {
             if let Some(binding) = binding.upgrade().filter(|it| it.parts.grid.is_mapped()) {
@@ -208,10 +214,11 @@ impl Binding {
 }
 
 /// Returns a user-facing message explaining why a command was rejected.
-pub(crate) fn rejection_message(refusal: &CommandRejection) -> String {
-    match refusal {
-        CommandRejection::NotListed => tr("Choose a value from the list. Press Alt+↓ to open it.").into(),
-        other => to_sentence(&other.to_string()),
+pub(crate) fn rejection_message(rejection: &CommandRejection) -> String {
+    match rejection {
+        // The parser knows more than the code says.
+        CommandRejection::Edit(EditError::Formula(error)) => to_sentence(&error.to_string()),
+        other => error_message(&other.code(), &other.to_string()),
     }
 }
 

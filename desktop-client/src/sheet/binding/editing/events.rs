@@ -56,7 +56,7 @@ impl Binding {
                 let text =
                     glib::DateTime::now_local().and_then(|now| now.format(if is_time { "%R" } else { "%F" }));
                 self.run(Operation::Type {
-                    at: self.selection().active.into(),
+                    cell: self.selection().active.into(),
                     text: text.map(String::from).unwrap_or_default(),
                 });
             }
@@ -69,7 +69,7 @@ impl Binding {
             GridEvent::Choose => self.open_dropdown(),
             GridEvent::AskCell => self.parts.bar.focus_name_box(),
             GridEvent::Dimension(event) => self.handle_dimension_event(event),
-            GridEvent::NewSheet => self.run(Operation::AddSheet),
+            GridEvent::NewSheet => self.run(Operation::AddSheet { name: None }),
             GridEvent::OtherSheet(by) => {
                 self.adjacent_tab(by).into_iter().for_each(|to| self.switch_to_tab(to))
             }

@@ -145,7 +145,7 @@ impl Binding {
             let seen = self.seen.borrow().clone();
             let edited = match typed.len() {
                 ..ENTRY_BYTES_MAX => {
-                    self.run_with_seen_token(&sheet, Operation::Type { at: at.into(), text: typed }, seen)
+                    self.run_with_seen_token(&sheet, Operation::Type { cell: at.into(), text: typed }, seen)
                 }
                 _ => Err(EditError::TooLarge.into()),
             };
@@ -187,7 +187,7 @@ impl Binding {
                     Err(rejection_message(&EditError::Moved.into()))
                 }
                 Some(at) => binding
-                    .run_with_seen_token(&sheet, Operation::Type { at, text: typed.clone() }, seen)
+                    .run_with_seen_token(&sheet, Operation::Type { cell: at, text: typed.clone() }, seen)
                     .inspect_err(|error| {
                         if let CommandRejection::Edit(EditError::Broken(_)) = error {
                             (binding.report)(BindingEvent::Failed);

@@ -127,7 +127,7 @@ fn sheets_can_be_added_renamed_and_deleted() {
         );
         fixture.binding.handle_tab_event(TabEvent::Show(0));
         fixture.binding.run_action("deleteSheet");
-        assert_eq!(fixture.take_messages(), ["Cannot delete or hide the only visible sheet."]);
+        assert_eq!(fixture.take_messages(), ["You can’t delete or hide the only visible sheet."]);
     });
 }
 

@@ -1,6 +1,6 @@
 //! UI tests for sorting, filtering, filling series, and freezing or moving rows and columns.
 
-use rustidocs_editor::TableOperation;
+use rustidocs_editor::Gesture;
 use rustidocs_editor::table_command::TypedCondition;
 use rustidocs_sheet::Axis;
 
@@ -43,7 +43,7 @@ fn filter_applies_only_to_the_local_user() {
             |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
         assert_eq!((size(&fixture, 1), size(&fixture, 2) > 0.0), (0.0, true));
         assert_eq!(fixture.sync_to_ben().0, 0, "other users see all rows");
-        fixture.binding.run_table_operation(TableOperation::ShowAll);
+        fixture.binding.run(Gesture::ShowAll);
         assert!(size(&fixture, 1) > 0.0);
     });
 }

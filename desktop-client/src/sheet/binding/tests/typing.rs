@@ -62,7 +62,7 @@ fn oversized_input_is_never_truncated() {
         assert_eq!((fixture.sync_to_ben().0, fixture.remote_input("A1") == long), (0, true));
         fixture.type_into("A1", &long[..30]);
         fixture.type_into("A2", &long);
-        assert_eq!(fixture.take_messages(), ["This change is too large."]);
+        assert_eq!(fixture.take_messages(), ["This change is too large. Try making it in smaller steps."]);
         fixture.sync_to_ben();
         assert_eq!(
             (fixture.remote_input("A1"), fixture.remote_input("A2")),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
-use axum::extract::{FromRequestParts, Query};
+use axum::extract::{FromRequestParts, Query, State};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
@@ -17,20 +17,21 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::limits::{PROGRAM_JSON_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
-use shared::names::DocumentId;
 use utoipa::IntoParams;
 
 use super::DocumentPath;
 use crate::api::http::caller::bearer_token;
+use crate::api::http::layers::conditions::parse_revision;
 use crate::api::http::websocket::{accept, reject_socket};
-use crate::api::http::{HttpError, HttpResult};
+use crate::api::http::{HttpError, HttpResult, PathParam};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::{self, authorize, close_gracefully, read_error_reason};
 use crate::auth::{AccessRole, Authorization};
 use crate::replica::Replicas;
-use crate::replica::calls::{ApiCall, Problem};
+use crate::replica::calls::revision;
+use crate::replica::calls::{CommandEnvelope, Problem};
 use crate::replica::events::EventFollower;
-use crate::replica::events::event::event_id;
+use crate::replica::events::event::event_revision;
 use crate::runtime::outbox::CloseReason;
 use crate::runtime::rate::RateLimiter;
 
@@ -48,66 +49,52 @@ struct EventsQuery {
     /// The access token. Browsers pass it here because neither `EventSource` nor `WebSocket` can send custom
     /// headers.
     token: Option<String>,
-    /// Same as the `Last-Event-ID` header, which takes precedence.
-    last_event_id: Option<String>,
-}
-
-/// A message from a WebSocket client.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct CommandMessage {
-    /// An arbitrary value that is echoed in the reply.
-    #[serde(default, rename = "request")]
-    _request: serde::de::IgnoredAny,
-    commands: Value,
-    locale: Option<String>,
-    if_match: Option<String>,
-    idempotency_key: Option<String>,
+    /// The revision that the client has. The stream resumes after it, or starts with the full content.
+    base: Option<String>,
 }
 
 /// Streams a document's current content, followed by each change.
 ///
 /// The data of each server-sent event is one `Event`. WebSocket clients receive the events as text messages,
-/// and can send `{"request": 1, "commands": […]}`.
+/// and can send `{"id": 1, "commands": […]}`.
 ///
 /// # Errors
 ///
 /// Fails if permission is denied, or the document does not exist or cannot be loaded right now.
-#[utoipa::path(get, path = "/documents/{id}/events", tag = "content", operation_id = "follow",
+#[utoipa::path(get, path = "/documents/{id}/events", tag = "content", operation_id = "follow_events",
     params(DocumentPath, EventsQuery, ("Last-Event-ID" = Option<String>, Header, nullable = false,
-        description = "The ID of the last event received. The stream resumes after it, or restarts with \
-                       the full content.")),
+        description = "Same as `base`, and takes precedence. Browsers send it when they reconnect.")),
     responses((status = 200,
         description = "A stream whose data are `Event` objects.", content_type = "text/event-stream", body = String)))]
 pub async fn follow(
-    replicas: Arc<Replicas>,
-    id: Result<DocumentId, HttpError>,
+    State(replicas): State<Arc<Replicas>>,
+    path: PathParam<DocumentPath>,
     mut parts: Parts,
 ) -> HttpResult {
     let incoming = parts.extensions.get::<Arc<InboundLimiter>>().cloned();
     let incoming = incoming.ok_or_else(|| HttpError::unavailable("connection details are unavailable"))?;
     let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
-    let asked = id.and_then(|id| {
-        let EventsQuery { token, last_event_id } = Query::try_from_uri(&parts.uri)?.0;
+    let asked = DocumentPath::parse(path).and_then(|id| {
+        let EventsQuery { token, base } = Query::try_from_uri(&parts.uri)?.0;
         let header = parts.headers.get("last-event-id").and_then(|id| id.to_str().ok());
         Ok((
             id,
             bearer_token(&parts.headers).map(str::to_owned).or(token),
-            header.map(str::to_owned).or(last_event_id),
+            header.map(str::to_owned).or(base),
         ))
     });
     let Ok(upgrade) = upgrade else {
-        let (id, token, after) = asked?;
+        let (id, token, base) = asked?;
         let authorization = authorize(replicas.service(), &incoming, token.as_deref(), id).await?;
-        return sse_response(&replicas, authorization, after).await;
+        return sse_response(&replicas, authorization, base).await;
     };
     Ok(accept(upgrade, PROGRAM_JSON_BYTES_MAX, incoming, |socket, incoming| async move {
-        let (id, token, after) = match asked {
+        let (id, token, base) = match asked {
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
         match authorize(replicas.service(), &incoming, token.as_deref(), id).await {
-            Ok(authorization) => serve(socket, &incoming, &replicas, &authorization, after).await,
+            Ok(authorization) => serve(socket, &incoming, &replicas, &authorization, base).await,
             Err(reason) => socket::reject(socket, replicas.service(), &reason).await,
         }
     }))
@@ -117,19 +104,22 @@ pub async fn follow(
 async fn subscribe(
     replicas: &Replicas,
     authorization: &Authorization,
-    after: Option<String>,
+    base: Option<String>,
 ) -> Result<EventFollower, Problem> {
-    let after = after.filter(|_| authorization.permissions().write);
-    replicas.registry.subscribe(authorization.document(), after).await
+    let id = authorization.document();
+    let base = base.filter(|_| authorization.permissions().write);
+    let base = match base.as_deref().and_then(parse_revision) {
+        Some(base) => {
+            revision::hash_of(replicas.service(), id, authorization.claims().holder(), base).await?
+        }
+        None => None,
+    };
+    replicas.registry.subscribe(id, base).await
 }
 
-async fn sse_response(
-    replicas: &Replicas,
-    authorization: Authorization,
-    after: Option<String>,
-) -> HttpResult {
+async fn sse_response(replicas: &Replicas, authorization: Authorization, base: Option<String>) -> HttpResult {
     let permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
-    let follower = subscribe(replicas, &authorization, after).await?;
+    let follower = subscribe(replicas, &authorization, base).await?;
     let ended = Box::pin(async move {
         let _permit = permit;
         authorization.wait_revoked().await
@@ -158,7 +148,7 @@ async fn sse_response(
 /// Encodes events as `text/event-stream` without copying. An empty list becomes a comment.
 fn encode_sse(events: &[Bytes]) -> Vec<Bytes> {
     let frame = |json: &Bytes| {
-        let head = event_id(json).map_or_else(Vec::new, |id| [b"id: ", id, b"\n"].concat());
+        let head = event_revision(json).map_or_else(Vec::new, |id| [b"id: ", id, b"\n"].concat());
         [[&head[..], b"data: "].concat().into(), json.clone(), Bytes::from_static(b"\n\n")]
     };
     if events.is_empty() {
@@ -169,11 +159,11 @@ fn encode_sse(events: &[Bytes]) -> Vec<Bytes> {
 }
 
 /// Encodes the error message for a rejected request or the end of the stream.
-fn encode_error(problem: Problem, request: Value) -> Bytes {
+fn encode_error(problem: Problem, id: Value) -> Bytes {
     let mut message = json!(problem.details());
     message["type"] = "error".into();
-    if !request.is_null() {
-        message["request"] = request;
+    if !id.is_null() {
+        message["id"] = id;
     }
     message.to_string().into()
 }
@@ -183,12 +173,12 @@ async fn serve(
     incoming: &InboundLimiter,
     replicas: &Replicas,
     authorization: &Authorization,
-    after: Option<String>,
+    base: Option<String>,
 ) {
     let (came_at, (mut sink, mut stream)) = (Instant::now(), socket.split());
     let served = async {
         let _permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
-        let follower = subscribe(replicas, authorization, after).await.map_err(Problem::into_close_reason)?;
+        let follower = subscribe(replicas, authorization, base).await.map_err(Problem::into_close_reason)?;
         tokio::select! {
             biased;
             denied = authorization.wait_revoked() => Err(denied.into()),
@@ -242,7 +232,7 @@ async fn read(
                 follower.notify(handle_message(replicas, authorization, &text).await)
             }
             Ok(Some(Ok(Message::Binary(_)))) => {
-                return Err(CloseReason::Refused("commands must be sent as JSON in text frames".into()));
+                return Err(CloseReason::Rejected("commands must be sent as JSON in text frames".into()));
             }
             Ok(Some(Ok(Message::Ping(carried) | Message::Pong(carried)))) => {
                 incoming.mark_control_handled(carried.len());
@@ -259,28 +249,34 @@ async fn read(
     }
 }
 
+/// Runs the commands in a message, and returns the reply. The message's `id` is echoed in the reply.
 async fn handle_message(replicas: &Replicas, authorization: &Authorization, text: &str) -> Bytes {
-    let message = serde_json::from_str::<Value>(text);
-    let request = message.as_ref().map_or(Value::Null, |message| message["request"].clone());
-    let carried_out = async {
-        let (claims, id) = (authorization.claims(), authorization.document());
-        replicas
-            .service()
-            .auth
-            .require_role(claims, id, AccessRole::Write)
-            .await
-            .map_err(CloseReason::from)?;
-        let CommandMessage { commands, locale, if_match, idempotency_key, .. } =
-            message.and_then(serde_json::from_value).map_err(Problem::invalid)?;
-        let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
-        replicas.call(id, ApiCall::from_commands(claims, commands, locale, if_match, key)?).await
+    let mut message = match serde_json::from_str::<Value>(text) {
+        Ok(message) => message,
+        Err(error) => return encode_error(Problem::invalid(error), Value::Null),
     };
-    match carried_out.await {
-        Ok(answer) => {
-            let mut answer = answer.into_message();
-            (answer["type"], answer["request"]) = ("answer".into(), request);
-            answer.to_string().into()
+    let id = message.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
+
+    match run_commands(replicas, authorization, message).await {
+        Ok(mut reply) => {
+            reply["type"] = "result".into();
+            reply["id"] = id;
+            reply.to_string().into()
         }
-        Err(problem) => encode_error(problem, request),
+        Err(problem) => encode_error(problem, id),
     }
+}
+
+async fn run_commands(
+    replicas: &Replicas,
+    authorization: &Authorization,
+    envelope: Value,
+) -> Result<Value, Problem> {
+    let claims = authorization.claims();
+    let document = authorization.document();
+    let auth = &replicas.service().auth;
+    auth.require_role(claims, document, AccessRole::Write).await.map_err(CloseReason::from)?;
+
+    let call = CommandEnvelope::parse(envelope)?.into_call(claims)?;
+    Ok(replicas.call(document, call).await?.into_message())
 }

@@ -1,7 +1,7 @@
 //! `/documents/{id}/excerpts/{range}` and `…/charts`: workbook content embedded in a text document. Access is
 //! checked separately for each reader.
 
-use axum::extract::Query;
+use axum::extract::Path;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use rustidocs_files::prose::Excerpt;
@@ -10,16 +10,18 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa::IntoParams;
 
-use super::content::{RangePath, response};
-use super::{DocumentPath, DocumentRequest};
-use crate::api::http::HttpResult;
-use crate::api::http::query::Switch;
-use crate::replica::calls::call::{ApiTask, Body, ReadOp};
-use crate::replica::calls::excerpts::Charts;
-use crate::replica::calls::{ApiCall, CallResponse};
+use super::request::Reader;
+use super::values::RangePath;
+use super::{DocumentPath, response};
+use crate::api::http::query::{Paged, Switch};
+use crate::api::http::{HttpResult, PathParam};
+use crate::replica::calls::CallResponse;
+use crate::replica::calls::call::{Body, ReadOp};
+use crate::replica::calls::excerpts::ChartPage;
+use crate::store::paging::PageQuery;
 
 /// The chart path parameter.
-#[derive(Debug, IntoParams)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub(crate) struct ChartPath {
     /// The chart id.
@@ -30,7 +32,7 @@ pub(crate) struct ChartPath {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct ExcerptQuery {
+pub(crate) struct ExcerptQuery {
     /// Locale for formatting numbers and dates, such as `de_DE`. An unknown locale is ignored.
     #[param(example = "de_DE")]
     locale: Option<String>,
@@ -40,38 +42,36 @@ struct ExcerptQuery {
     dark: Switch,
 }
 
-async fn read(
-    asked: DocumentRequest<'_>,
-    operation: impl FnOnce(bool) -> ReadOp,
-) -> HttpResult<CallResponse> {
-    let ExcerptQuery { locale, dark } = Query::try_from_uri(&asked.parts.uri)?.0;
-    let mut call = ApiCall::new(asked.claims, None, ApiTask::Read(operation(dark == Switch::On)))?;
-    call.options.locale = locale.and_then(|name| Locale::try_from_name(&name)).unwrap_or_default();
-    Ok(asked.replicas.call(asked.id, call).await?)
+async fn read(Reader(request, query): Reader<ExcerptQuery>, read: ReadOp) -> HttpResult<CallResponse> {
+    let locale = query.locale.filter(|name| Locale::try_from_name(name).is_some());
+    request.read(read, locale.as_deref()).await
 }
 
 /// Reads a cell range as it appears when embedded in a text document.
 #[utoipa::path(get, path = "/documents/{id}/excerpts/{range}", tag = "content", operation_id = "read_excerpt",
     params(DocumentPath, RangePath, ExcerptQuery),
     responses((status = 200, description = "The cell values.", body = Excerpt)))]
-pub(crate) async fn cells(asked: DocumentRequest<'_>, RangePath { range }: RangePath) -> HttpResult {
-    read(asked, |_| ReadOp::Excerpt(range)).await.map(response)
+pub(crate) async fn cells(reader: Reader<ExcerptQuery>, path: PathParam<RangePath>) -> HttpResult {
+    let Path(RangePath { range }) = path?;
+    read(reader, ReadOp::Excerpt(range)).await.map(response)
 }
 
 /// Lists the charts of a workbook.
 #[utoipa::path(get, path = "/documents/{id}/charts", tag = "content", operation_id = "list_charts",
-    params(DocumentPath, ExcerptQuery),
-    responses((status = 200, description = "The list of charts.", body = Charts)))]
-pub(crate) async fn charts(asked: DocumentRequest<'_>) -> HttpResult {
-    read(asked, |_| ReadOp::Charts(asked.id.to_string())).await.map(response)
+    params(DocumentPath, PageQuery),
+    responses((status = 200, description = "The list of charts.", body = ChartPage)))]
+pub(crate) async fn charts(Reader(request, query): Reader<Paged>) -> HttpResult {
+    request.read(ReadOp::Charts(request.id.to_string(), query.page()), None).await.map(response)
 }
 
 /// Renders a chart.
 #[utoipa::path(get, path = "/documents/{id}/charts/{chart}", tag = "content", operation_id = "draw_chart",
     params(DocumentPath, ChartPath, ExcerptQuery),
     responses((status = 200, description = "The chart as an image.", content((String = "image/svg+xml")))))]
-pub(crate) async fn chart(asked: DocumentRequest<'_>, ChartPath { chart }: ChartPath) -> HttpResult {
-    let answer = read(asked, |is_dark| ReadOp::Chart(chart, is_dark)).await?;
+pub(crate) async fn chart(reader: Reader<ExcerptQuery>, path: PathParam<ChartPath>) -> HttpResult {
+    let Path(ChartPath { chart }) = path?;
+    let is_dark = reader.1.dark == Switch::On;
+    let answer = read(reader, ReadOp::Chart(chart, is_dark)).await?;
     Ok(match answer.body {
         Body::Json(Value::String(svg)) => {
             ([(CONTENT_TYPE, "image/svg+xml"), (CACHE_CONTROL, "no-store")], svg).into_response()

@@ -1,23 +1,23 @@
 //! `/documents/{id}/pictures`: a text document's images and attachments, visible to its readers.
 
 use axum::Json;
-use axum::body::{Body, Bytes, to_bytes};
-use axum::extract::Query;
+use axum::body::Bytes;
+use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, VARY};
 use axum::response::IntoResponse;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
-use rustidocs_markdown::{
-    DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX, attachment_name, file_names,
-};
+use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, attachment_name, file_names};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use shared::names::path_segment;
 use utoipa::{IntoParams, ToSchema};
 
+use super::DocumentPath;
+use super::request::{DocumentRequest, Editor, Manager, Reader};
 use super::upload::Binary;
-use super::{DocumentPath, DocumentRequest};
-use crate::api::http::{HttpError, HttpResult};
+use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
 use crate::auth::{AccessRole, Claims};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
@@ -26,17 +26,18 @@ use crate::store::export::readable_snapshot_from_state;
 use crate::store::history::HistoryStore;
 
 /// The image path parameter.
-#[derive(Debug, IntoParams)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Path)]
-pub(crate) struct ImagePath<'p> {
-    /// The image name, as it appears after `pictures/` in the text, or the file's path.
-    pub(crate) name: &'p str,
+pub(crate) struct ImagePath {
+    /// The image name, as it appears after `pictures/` in the text, or the file's path. Encode slashes as
+    /// `%2F`.
+    name: String,
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct UploadQuery {
+pub(crate) struct UploadQuery {
     /// A file name, such as `report.pdf`, to attach a file of any type.
     name: Option<String>,
 }
@@ -52,24 +53,23 @@ struct ImageUploadResponse {
 #[utoipa::path(post, path = "/documents/{id}/pictures", tag = "content", operation_id = "add_picture",
     params(DocumentPath, UploadQuery), request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "The image was uploaded.", body = ImageUploadResponse)))]
-pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
-    let DocumentRequest { service, claims, id, .. } = asked;
-    let UploadQuery { name } = Query::try_from_uri(&asked.parts.uri)?.0;
-    // Large concurrent uploads could exhaust memory.
-    let _place = service.files.acquire(claims.holder()).await;
-    let bytes = to_bytes(body, PICTURE_BYTES_MAX)
-        .await
-        .map_err(|_| HttpError::too_large(InvalidImage::FileTooLarge))?;
-    // Access may have been revoked during the upload.
-    service.auth.require_role(claims, id, AccessRole::Write).await?;
+pub(crate) async fn add(
+    Editor(mut request, UploadQuery { name }): Editor<UploadQuery>,
+    body: RequestBody,
+) -> HttpResult {
+    let received = request.receive(body).await?;
+    let bytes = received.bytes.clone();
+    let DocumentRequest { service, id, .. } = &request;
     let name = match (name, DocumentImage::from_bytes(&bytes)) {
         (Some(name), _) if name.is_empty() || bytes.is_empty() => {
             return Err(HttpError::bad_request("an attachment must have a name and cannot be empty"));
         }
         (Some(name), _) => attachment_name(&name, &bytes),
         (None, Ok(image)) => image.name,
-        (None, Err(bad @ InvalidImage::Unknown)) => return Err(HttpError::bad_request(bad)),
-        (None, Err(bad)) => return Err(HttpError::too_large(bad)),
+        (None, Err(bad @ InvalidImage::Unknown)) => {
+            return Err(HttpError::new(ErrorCode::UnsupportedImage, bad));
+        }
+        (None, Err(bad)) => return Err(HttpError::new(ErrorCode::ImageTooLarge, bad)),
     };
     let meta = service.info(id).await?;
     if meta.kind != DocumentKind::Text {
@@ -85,10 +85,12 @@ pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
 #[utoipa::path(get, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "read_picture",
     params(DocumentPath, ImagePath), responses((status = 200, description = "The file.", content((Binary = "application/octet-stream"),
         (Binary = "image/png"), (Binary = "image/jpeg"), (Binary = "image/gif"), (Binary = "image/webp")))))]
-pub(crate) async fn read(asked: DocumentRequest<'_>, ImagePath { name }: ImagePath<'_>) -> HttpResult {
-    let DocumentRequest { service, claims, id, .. } = asked;
+pub(crate) async fn read(Reader(request, _): Reader, path: PathParam<ImagePath>) -> HttpResult {
+    let Path(ImagePath { name }) = &path?;
+    let DocumentRequest { service, claims, id, .. } = &request;
+    request.record_opening().await;
     let bytes = load(service, claims, &service.info(id).await?, name).await?;
-    let bytes = bytes.ok_or_else(|| HttpError::not_found("file not found in this document"))?;
+    let bytes = bytes.ok_or_else(|| HttpError::new(ErrorCode::NoImage, "file not found in this document"))?;
     // Other files can contain scripts, so a browser must never display them.
     let media_type = DocumentImage::media_type_for_name(name);
     let download =
@@ -127,12 +129,13 @@ pub(super) async fn load(
 }
 
 /// Permanently deletes an image, including from earlier versions. Does not change the text.
+///
+/// Requires the `admin` role, because the history cannot undo this.
 #[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
     params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
-pub(crate) async fn delete(asked: DocumentRequest<'_>, ImagePath { name }: ImagePath<'_>) -> HttpResult {
-    let DocumentRequest { service, claims, id, .. } = asked;
-    // The history cannot undo this, so editors are not allowed to do it.
-    service.auth.require_role(claims, id, AccessRole::Admin).await?;
+pub(crate) async fn delete(Manager(request, _): Manager, path: PathParam<ImagePath>) -> HttpResult {
+    let Path(ImagePath { name }) = &path?;
+    let DocumentRequest { service, claims, id, .. } = &request;
     image_store(service)?.delete_image(&service.info(id).await?, name).await?;
     service.auth.audit.record(claims, AuditAction::DeletedForever, Some(id), format!("image {name}")).await;
     Ok(StatusCode::NO_CONTENT.into_response())
@@ -141,5 +144,5 @@ pub(crate) async fn delete(asked: DocumentRequest<'_>, ImagePath { name }: Image
 /// Returns the image store.
 pub(crate) fn image_store(service: &Service) -> HttpResult<&HistoryStore> {
     let words = "image storage is disabled: start the service with --objects";
-    service.history.as_deref().ok_or_else(|| HttpError::conflict(words))
+    service.history.as_deref().ok_or_else(|| HttpError::new(ErrorCode::NoHistory, words))
 }

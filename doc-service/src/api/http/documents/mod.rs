@@ -1,30 +1,34 @@
-//! `/documents`: creates, lists, renames and deletes documents. Each submodule serves one document
-//! subresource.
+//! `/documents`: creates, lists, renames and deletes documents. [`request`] has the extractors that check
+//! the caller's role. Most other submodules serve one resource below `/documents/{id}`.
 
+pub(crate) mod commands;
 pub(crate) mod comments;
 pub(crate) mod conflicts;
 pub mod content;
 pub mod events;
 pub(crate) mod excerpts;
 pub mod export;
-pub mod files;
 pub(crate) mod images;
+pub mod imports;
 pub(crate) mod records;
 pub(crate) mod references;
+pub mod request;
+pub(crate) mod revisions;
 pub mod roots;
 pub mod shortcuts;
 pub(crate) mod text_files;
 pub mod trash;
 pub mod upload;
-pub(crate) mod versions;
+pub(crate) mod values;
+pub mod view;
 
 use std::sync::Arc;
 
 use axum::Json;
-use axum::body::HttpBody;
-use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
-use axum::http::request::Parts;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse, Response};
+use rustidocs_document::api::Page;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::member::AuditAction;
@@ -32,24 +36,27 @@ use rustidocs_files::Format;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
 use serde::{Deserialize, Serialize};
-use shared::limits::HTTP_BODY_BYTES_MAX;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
+use self::request::{DocumentRequest, Editor, Manager, Reader};
+use super::layers::conditions::etag;
+use super::{Caller, HttpError, HttpResult, PathParam, RequestBody};
+use crate::api::http::patch;
+use crate::api::http::query::Paged;
 use crate::auth::authorizer::ListScope;
 use crate::auth::claims::TokenScope;
-use crate::auth::{AccessDenied, AccessRole, Claims};
-use crate::replica::Replicas;
+use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::call::WriteOp;
-use crate::replica::calls::initial_state;
+use crate::replica::calls::{CallResponse, initial_state};
 use crate::room::save::initial_content::InitialContent;
 use crate::service::{Service, cannot_change_access};
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search, normalize_folder};
+use crate::store::paging::PageQuery;
 use crate::store::search::SearchCriteria;
 
 /// The document path parameter.
-#[derive(Debug, IntoParams)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct DocumentPath {
     /// The document id. Encode slashes as `%2F`.
@@ -57,21 +64,30 @@ pub struct DocumentPath {
     pub id: String,
 }
 
-/// An authenticated request for a subresource of a document.
-#[derive(Clone, Copy)]
-pub(crate) struct DocumentRequest<'a> {
-    replicas: &'a Replicas,
-    service: &'a Service,
-    claims: &'a Claims,
-    id: &'a DocumentId,
-    parts: &'a Parts,
+impl DocumentPath {
+    /// Parses the document id in a route's path.
+    pub(super) fn parse(path: PathParam<DocumentPath>) -> HttpResult<DocumentId> {
+        path?.id.parse().map_err(HttpError::bad_request)
+    }
 }
+
+/// Query parameters for writes.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WriteQuery {
+    /// Locale for parsing numbers and dates, such as `de_DE`.
+    #[param(example = "de_DE")]
+    locale: Option<String>,
+}
+
+type DocumentSummaryPage = Page<DocumentSummary>;
 
 /// One page of the document list.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DocumentList {
-    /// The documents, most recently modified first.
-    documents: Vec<DocumentSummary>,
+    #[serde(flatten)]
+    page: DocumentSummaryPage,
     /// The caller's role in the workspace.
     role: AccessRole,
     /// Whether the caller can create documents.
@@ -96,12 +112,21 @@ pub struct DocumentListQuery {
     #[serde(default)]
     #[param(inline)]
     view: DocumentListView,
-    /// Number of documents to skip.
-    #[serde(default)]
-    offset: usize,
-    /// Maximum number of documents to return.
-    limit: Option<usize>,
 }
+
+/// The fields of a document's metadata, or of its entry in a list, that can change between a read and a
+/// write.
+const DERIVED_FIELDS: [&str; 9] = [
+    "modified",
+    "changed_by",
+    "former_paths",
+    "charged_to",
+    "shared_folders",
+    "sharing_version",
+    "role",
+    "starred",
+    "excerpt",
+];
 
 /// Body of `PATCH /documents/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -121,12 +146,11 @@ pub struct Rename {
     responses((status = 201, description = "The document was created.", body = Meta)))]
 pub async fn create(
     Caller(service, claims, _): Caller,
-    request: Request,
+    body: RequestBody,
 ) -> HttpResult<(StatusCode, Json<Meta>)> {
     // Large queued bodies could exhaust memory.
-    let is_large = request.body().size_hint().upper().is_none_or(|bytes| bytes > HTTP_BODY_BYTES_MAX as u64);
-    let _permit = if is_large { Some(service.files.acquire(claims.holder()).await) } else { None };
-    let Json(mut new) = Json::<NewDocument>::from_request(request, &()).await?;
+    let _permit = if body.may_be_large() { Some(service.files.acquire(claims.holder()).await) } else { None };
+    let mut new: NewDocument = body.json().await?;
     let target = RootChoice { root: new.root.take(), editor: new.editor };
     let write = match (new.content.take(), new.format, target == RootChoice::default()) {
         (None, None, true) => None,
@@ -181,22 +205,22 @@ async fn create_with_content(
 /// # Errors
 ///
 /// Fails if the query is malformed, the token is invalid, or the cluster is unavailable.
-#[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(DocumentListQuery),
+#[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents",
+    params(DocumentListQuery, PageQuery),
     responses((status = 200, description = "The list of documents.", body = DocumentList)))]
 pub async fn list(
-    Caller(service, claims, query): Caller<DocumentListQuery>,
+    Caller(service, claims, query): Caller<Paged<DocumentListQuery>>,
 ) -> HttpResult<Json<DocumentList>> {
-    let DocumentListQuery { workspace, search, folder, view, offset, limit } = query;
-    let limit = catalog::checked_limit(limit)?;
+    let (page, DocumentListQuery { workspace, search, folder, view }) = query.split();
     let scope = match claims.scope {
         // The finder only returns the documents that the token covers.
         TokenScope::Documents(_) => ListScope::Workspace(workspace),
         _ => service.auth.list_scope(&claims, workspace).await?,
     };
-    let (role, documents) = match scope {
+    let (role, page) = match scope {
         ListScope::Workspace(workspace) => {
             let workspace = catalog::validate_workspace(workspace)?;
-            let wanted = SearchCriteria { workspace, search, folder, tags: None, view, offset, limit };
+            let wanted = SearchCriteria { workspace, search, folder, tags: None, view, page };
             (claims.role, service.finder.list(&claims, &wanted).await?)
         }
         ListScope::Document(id) => {
@@ -210,11 +234,27 @@ pub async fn list(
             };
             let role = service.auth.role(&claims, &id).await?;
             let listed = meta.map(|meta| DocumentSummary { meta, role, starred: false, excerpt: None });
-            (role, listed.into_iter().skip(offset).take(limit).collect())
+            (
+                role,
+                page.select_by_key("document", Vec::from_iter(listed), |summary| {
+                    summary.meta.id.to_string()
+                })?,
+            )
         }
     };
     let may_create = service.auth.authorize_create(&claims, None, None).await.is_ok();
-    Ok(Json(DocumentList { documents, role, may_create }))
+    Ok(Json(DocumentList { page, role, may_create }))
+}
+
+/// Returns a document's metadata.
+///
+/// # Errors
+///
+/// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
+#[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
+    params(DocumentPath), responses((status = 200, description = "The metadata.", body = Meta)))]
+pub async fn read(Reader(request, _): Reader) -> HttpResult<Json<Meta>> {
+    Ok(Json(request.service.info(&request.id).await?))
 }
 
 /// Renames a document or moves it to a folder. Moving it into or out of a shared folder requires the `admin`
@@ -223,18 +263,14 @@ pub async fn list(
 /// # Errors
 ///
 /// Fails if permission is denied, the title or document is invalid, or the cluster is unavailable.
-#[utoipa::path(patch, path = "/documents/{id}", tag = "documents", operation_id = "rename_document",
+#[utoipa::path(patch, path = "/documents/{id}", tag = "documents", operation_id = "update_document",
     params(DocumentPath), request_body = Rename,
     responses((status = 200, description = "The document was updated.", body = Meta)))]
-pub async fn rename(
-    DocumentCaller(service, claims, id, _): DocumentCaller,
-    body: JsonBody<Rename>,
-) -> HttpResult<Json<Meta>> {
-    let Json(Rename { title, folder }) = body?;
-    let role = service.auth.role(&claims, &id).await?;
-    if role < AccessRole::Write {
-        return Err(AccessDenied::Role(AccessRole::Write).into());
-    }
+pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult<Json<Meta>> {
+    let body = request.receive_json(body).await?;
+    let DocumentRequest { service, claims, id, role, .. } = request;
+    let mut meta = service.info(&id).await?;
+    let Rename { title, folder } = patch::parse(body, &meta, &["title", "folder"], &DERIVED_FIELDS)?;
     if title.is_none() && folder.is_none() {
         return Err(HttpError::bad_request("the request body must include a title or a folder"));
     }
@@ -245,7 +281,6 @@ pub async fn rename(
         folder: folder.clone(),
         ..NewDocument::default()
     })?;
-    let mut meta = service.info(&id).await?;
     if let Some(folder) = folder.map(|it| normalize_folder(&it)).transpose()?.filter(|it| *it != meta.folder)
     {
         let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
@@ -266,7 +301,7 @@ pub async fn rename(
             return Err(cannot_change_access(&meta.title).into());
         }
     }
-    if let Some(title) = title {
+    if let Some(title) = title.filter(|title| *title != meta.title) {
         meta = service.catalog.on_behalf_of(&claims).rename(meta, title).await?;
     }
     Ok(Json(meta))
@@ -279,13 +314,15 @@ pub async fn rename(
 /// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
-pub async fn delete(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
-    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
-    service.delete(&id, &claims).await?;
+pub async fn delete(Manager(request, _): Manager) -> HttpResult<StatusCode> {
+    request.service.delete(&request.id, &request.claims).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Parses the document id from a path.
-pub(super) fn document_id(path: PathParam) -> HttpResult<DocumentId> {
-    path?.parse().map_err(HttpError::bad_request)
+/// Responds with the JSON result of a call.
+fn response(answer: CallResponse) -> Response {
+    let (revision, json) = (answer.revision, answer.into_json());
+    // The client has not seen a merged text, so it must not use that revision as a base (RFC 9110, 9.3.4).
+    let etag = (json["merged"] != true).then(|| etag(revision));
+    (etag, [(CACHE_CONTROL, "no-store")], Json(json)).into_response()
 }

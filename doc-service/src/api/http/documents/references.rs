@@ -1,20 +1,26 @@
 //! `/documents/{id}/references`: backlinks, link targets and link suggestions.
 
 use axum::Json;
-use axum::extract::Query;
 use axum::response::IntoResponse;
+use rustidocs_document::api::Page;
 use rustidocs_document::catalog::listed::LinkedDocument;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use super::{DocumentPath, DocumentRequest};
+use super::DocumentPath;
+use super::request::{DocumentRequest, Reader};
+use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult};
+use crate::store::catalog::Meta;
+use crate::store::paging::PageQuery;
 use crate::store::search::links::LinkFinder;
+
+type LinkedDocumentPage = Page<LinkedDocument>;
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct ReferencesQuery {
+pub(crate) struct ReferencesQuery {
     /// Instead, return the target of a link in this document, such as `Plan` or `../Plan.md`.
     link: Option<String>,
     /// Instead, suggest documents to link to, by part of their title.
@@ -24,20 +30,24 @@ struct ReferencesQuery {
 
 /// Lists the documents that link to this one. Documents that the caller cannot read are always omitted.
 #[utoipa::path(get, path = "/documents/{id}/references", tag = "documents", operation_id = "list_references",
-    params(DocumentPath, ReferencesQuery),
-    responses((status = 200, description = "The documents.", body = Vec<LinkedDocument>)))]
-pub(crate) async fn list(asked: DocumentRequest<'_>) -> HttpResult {
-    let DocumentRequest { service, claims, id, parts, .. } = asked;
+    params(DocumentPath, ReferencesQuery, PageQuery),
+    responses((status = 200, description = "The documents.", body = LinkedDocumentPage)))]
+pub(crate) async fn list(Reader(request, query): Reader<Paged<ReferencesQuery>>) -> HttpResult {
+    request.record_opening().await;
+    let DocumentRequest { service, claims, id, .. } = &request;
     let links = LinkFinder { finder: &service.finder, claims, document: service.info(id).await? };
-    let found = match Query::try_from_uri(&parts.uri)?.0 {
+    let (page, query) = query.split();
+    let select = |found: Vec<Meta>| page.select_in_order("references", found, |meta| meta.id.to_string());
+    let Page { data: found, next_cursor } = match query {
         ReferencesQuery { link: None, suggest: None } => {
             let _permit = service.acquire_work_permit(claims).await?;
-            links.backlinks().await?
+            links.backlinks(page.clone()).await?
         }
-        ReferencesQuery { link: Some(url), suggest: None } => links.resolve(&url).await?,
-        ReferencesQuery { link: None, suggest: Some(typed) } => links.suggest(&typed).await?,
+        ReferencesQuery { link: Some(url), suggest: None } => select(links.resolve(&url).await?)?,
+        ReferencesQuery { link: None, suggest: Some(typed) } => select(links.suggest(&typed).await?)?,
         _ => return Err(HttpError::bad_request("`link` and `suggest` cannot be combined")),
     };
     let found = links.wiki_links(&found).await?.into_iter().zip(found);
-    Ok(Json(Vec::from_iter(found.map(|(markdown, meta)| LinkedDocument { meta, markdown }))).into_response())
+    let data = found.map(|(markdown, meta)| LinkedDocument { meta, markdown }).collect();
+    Ok(Json(LinkedDocumentPage { data, next_cursor }).into_response())
 }

@@ -1,4 +1,4 @@
-//! `/stars/{ID}`, `/recent/{ID}` and `/copies/{ID}`: endpoints for finding and reusing documents.
+//! `/documents/{id}/star`, `…/recent` and `…/copies`: endpoints for finding and reusing documents.
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -12,8 +12,8 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::DocumentPath;
-use crate::api::http::{DocumentCaller, HttpError, HttpResult, JsonBody};
-use crate::auth::AccessRole;
+use super::request::{DocumentRequest, Reader};
+use crate::api::http::{HttpError, HttpResult, RequestBody};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
@@ -21,7 +21,7 @@ use crate::store::export;
 use crate::store::redaction::without_deleted;
 use crate::store::search::marks::DocumentMark;
 
-/// Body of `POST /copies/{ID}`.
+/// Body of `POST /documents/{id}/copies`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CopyDocumentRequest {
@@ -36,10 +36,11 @@ pub struct CopyDocumentRequest {
 /// # Errors
 ///
 /// Fails if the caller does not have access to a document list, or cannot read this document.
-#[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
+#[utoipa::path(put, path = "/documents/{id}/star", tag = "documents", operation_id = "star_document",
+    params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
-pub async fn star(caller: DocumentCaller) -> HttpResult<StatusCode> {
-    set_mark(caller, DocumentMark::Star, true).await
+pub async fn star(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+    set_mark(request, DocumentMark::Star, true).await
 }
 
 /// Unstars a document for the caller.
@@ -47,10 +48,11 @@ pub async fn star(caller: DocumentCaller) -> HttpResult<StatusCode> {
 /// # Errors
 ///
 /// Fails if the caller does not have access to a document list, or cannot read this document.
-#[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
+#[utoipa::path(delete, path = "/documents/{id}/star", tag = "documents", operation_id = "unstar_document",
+    params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
-pub async fn unstar(caller: DocumentCaller) -> HttpResult<StatusCode> {
-    set_mark(caller, DocumentMark::Star, false).await
+pub async fn unstar(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+    set_mark(request, DocumentMark::Star, false).await
 }
 
 /// Records that the caller opened a document.
@@ -58,10 +60,11 @@ pub async fn unstar(caller: DocumentCaller) -> HttpResult<StatusCode> {
 /// # Errors
 ///
 /// Fails if the caller does not have access to a document list, or cannot read this document.
-#[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
+#[utoipa::path(put, path = "/documents/{id}/recent", tag = "documents", operation_id = "mark_document_opened",
+    params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
-pub async fn opened(caller: DocumentCaller) -> HttpResult<StatusCode> {
-    set_mark(caller, DocumentMark::Opened, true).await
+pub async fn opened(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+    set_mark(request, DocumentMark::Opened, true).await
 }
 
 /// Copies a document's content to a new document. Deleted content, versions, links and collaborators are not
@@ -71,14 +74,13 @@ pub async fn opened(caller: DocumentCaller) -> HttpResult<StatusCode> {
 ///
 /// Fails if the caller does not have permission to read the original or create documents, the title is
 /// invalid, or the document is temporarily unavailable.
-#[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = CopyDocumentRequest,
+#[utoipa::path(post, path = "/documents/{id}/copies", tag = "documents", operation_id = "copy_document",
+    params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
-pub async fn copy(
-    DocumentCaller(service, claims, id, _): DocumentCaller,
-    body: JsonBody<CopyDocumentRequest>,
-) -> HttpResult<(StatusCode, Json<Meta>)> {
-    service.auth.require_role(&claims, &id, AccessRole::Read).await?;
-    let (original, Json(new)) = (service.info(&id).await?, body?);
+pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResult<(StatusCode, Json<Meta>)> {
+    let new: CopyDocumentRequest = request.receive_json(body).await?;
+    let DocumentRequest { service, claims, id, .. } = request;
+    let original = service.info(&id).await?;
     let Meta { kind, title, workspace, folder, keep_deleted, line_endings, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
@@ -121,10 +123,9 @@ pub async fn copy(
     Ok((StatusCode::CREATED, Json(made.await.map_err(HttpError::unavailable)??)))
 }
 
-async fn set_mark(caller: DocumentCaller, mark: DocumentMark, is_set: bool) -> HttpResult<StatusCode> {
-    let DocumentCaller(service, ref claims, id, _) = caller;
+async fn set_mark(request: DocumentRequest, mark: DocumentMark, is_set: bool) -> HttpResult<StatusCode> {
+    let DocumentRequest { service, ref claims, id, .. } = request;
     service.auth.document_list_role(claims)?;
-    service.auth.require_role(claims, &id, AccessRole::Read).await?;
     mark.set(&service.client, claims, &id, is_set).await?;
     if mark == DocumentMark::Star
         && let Ok(meta) = service.catalog.info(&id).await

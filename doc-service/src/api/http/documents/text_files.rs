@@ -1,4 +1,5 @@
-//! Imports text documents from files. Also serves `/pastes/{ID}`, which converts pasted HTML to Markdown.
+//! Imports text documents from files. Also serves `/documents/{id}/pastes`, which converts pasted HTML to
+//! Markdown.
 
 use std::collections::BTreeMap;
 use std::mem::take;
@@ -20,9 +21,10 @@ use serde::{Deserialize, Serialize};
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
+use super::request::{DocumentRequest, Editor};
 use super::upload::receive;
 use super::{DocumentPath, images};
-use crate::api::http::{DocumentCaller, HttpError, HttpResult};
+use crate::api::http::{HttpError, HttpResult};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
@@ -34,7 +36,7 @@ use crate::store::comments::{Comments, Threads};
 /// Maximum size of the Markdown that is pasted together with its files, in bytes.
 const COPIED_BYTES_MAX: usize = 1 << 20;
 
-/// Query parameters for `POST /pastes/{ID}`.
+/// Query parameters for `POST /documents/{id}/pastes`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -61,19 +63,18 @@ pub(crate) struct PasteResult {
 
 /// Converts the HTML in the body to Markdown and stores its images for a text document. Does not change the
 /// text.
-#[utoipa::path(post, path = "/pastes/{id}", tag = "content", operation_id = "convert_paste",
+#[utoipa::path(post, path = "/documents/{id}/pastes", tag = "content", operation_id = "convert_paste",
     params(DocumentPath, PasteContext),
     request_body(content((String = "text/html"), (super::upload::Binary = "application/octet-stream"))),
     responses((status = 200, description = "The converted Markdown.", body = PasteResult)))]
 pub(crate) async fn paste(
-    DocumentCaller(service, claims, id, query): DocumentCaller<PasteContext>,
-    request: Request,
+    Editor(mut request, query): Editor<PasteContext>,
+    upload: Request,
 ) -> HttpResult<Json<PasteResult>> {
     let PasteContext { before, after, from } = query;
-    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
-    let (_place, html) = receive(&service, &claims, request).await?;
-    // Access may have been revoked during the upload.
-    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
+    let (_permit, html) = receive(&request.service, &request.claims, upload).await?;
+    request.reauthorize().await?;
+    let DocumentRequest { service, claims, id, .. } = request;
     let meta = service.info(&id).await?;
     if meta.kind != DocumentKind::Text {
         return Err(HttpError::bad_request("HTML can only be pasted into text documents"));
@@ -140,7 +141,7 @@ pub(crate) async fn read(
     claims: &Claims,
     read: impl FnOnce() -> Result<Notes, rustidocs_files::FileError> + Send + 'static,
 ) -> HttpResult<Notes> {
-    let mut notes = run_with_permit(service, claims, move || read().map_err(HttpError::bad_request)).await?;
+    let mut notes = run_with_permit(service, claims, move || read().map_err(HttpError::from)).await?;
     if service.history.is_none() {
         notes.losses.add(LossKind::Pictures, notes.notes.iter().map(|it| it.pictures.len()).sum());
     }

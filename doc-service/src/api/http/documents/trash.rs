@@ -3,14 +3,15 @@
 
 use axum::Json;
 use axum::http::StatusCode;
+use rustidocs_document::api::Page;
 use rustidocs_document::history::schema::{TrashStatus, TrashedDocument};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::task;
-use serde::Serialize;
+use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
-use utoipa::ToSchema;
 
 use super::DocumentPath;
+use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult};
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
@@ -19,24 +20,23 @@ use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
 use crate::store::catalog::Meta;
 use crate::store::history::trash::restored_meta;
+use crate::store::paging::PageQuery;
 
-/// The documents in the trash.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct TrashList {
-    /// The documents, most recently deleted first.
-    documents: Vec<TrashedDocument>,
-}
+type TrashedDocumentPage = Page<TrashedDocument>;
 
-/// Lists the deleted documents that the caller can restore.
+/// Lists the deleted documents that the caller can restore, most recently deleted first.
 ///
 /// # Errors
 ///
 /// Fails if the object store is not configured or is unavailable.
-#[utoipa::path(get, path = "/trash", tag = "versions", operation_id = "list_trash",
-    responses((status = 200, description = "The list of documents.", body = TrashList)))]
-pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<TrashList>> {
+#[utoipa::path(get, path = "/trash", tag = "history", operation_id = "list_trash", params(PageQuery),
+    responses((status = 200, description = "The list of documents.", body = TrashedDocumentPage)))]
+pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TrashedDocumentPage>> {
     let _turn = service.acquire_work_permit(&claims).await?;
-    Ok(Json(TrashList { documents: find(&service, &claims, None, AccessRole::Admin).await? }))
+    let folders = shared_folders(&service, &claims).await?;
+    let can_restore =
+        |trashed: &TrashedDocument| role(&service, &claims, trashed, &folders) == Some(AccessRole::Admin);
+    Ok(Json(history(&service)?.trash_page(&query.page(), can_restore).await?))
 }
 
 /// Checks whether a document that the caller had access to is in the trash.
@@ -45,7 +45,7 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<TrashLi
 ///
 /// Fails if the document is not in the trash, the caller had no access to it, or the object store is
 /// unavailable. The first two cases return the same error.
-#[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
+#[utoipa::path(get, path = "/trash/{id}", tag = "history", operation_id = "read_trash_status",
     params(DocumentPath),
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
 pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<TrashStatus>> {
@@ -61,7 +61,7 @@ pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> H
 /// # Errors
 ///
 /// Fails if the document is not in the caller's trash, its id is in use, or the object store is unavailable.
-#[utoipa::path(post, path = "/trash/{id}/restore", tag = "versions", operation_id = "restore_document",
+#[utoipa::path(post, path = "/trash/{id}/restore", tag = "history", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
 pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<Meta>> {
     let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
@@ -79,7 +79,7 @@ pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> 
 /// # Errors
 ///
 /// Fails if the document is not in the caller's trash, or the object store is unavailable.
-#[utoipa::path(delete, path = "/trash/{id}", tag = "versions", operation_id = "delete_for_ever",
+#[utoipa::path(delete, path = "/trash/{id}", tag = "history", operation_id = "delete_permanently",
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
 pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
     let history = history(&service)?;
@@ -91,17 +91,12 @@ pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> Ht
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn find(
-    service: &Service,
-    claims: &Claims,
-    id: Option<&DocumentId>,
-    needed: AccessRole,
-) -> HttpResult<Vec<TrashedDocument>> {
-    let folders = match claims.scope {
+/// Returns the shared folders through which the caller can have access.
+async fn shared_folders(service: &Service, claims: &Claims) -> HttpResult<Folders> {
+    Ok(match claims.scope {
         TokenScope::Workspace(_) => service.auth.members.team().await?.folders,
         _ => Folders::default(),
-    };
-    Ok(history(service)?.list_trash(id, |it| role(service, claims, it, &folders) >= Some(needed)).await?)
+    })
 }
 
 fn role(
@@ -119,6 +114,8 @@ async fn last_deleted(
     id: &DocumentId,
     needed: AccessRole,
 ) -> HttpResult<TrashedDocument> {
-    let found = find(service, claims, Some(id), needed).await?.into_iter().next();
-    found.ok_or_else(|| HttpError::not_found("document not found in your trash"))
+    let folders = shared_folders(service, claims).await?;
+    let is_allowed = |trashed: &TrashedDocument| role(service, claims, trashed, &folders) >= Some(needed);
+    let found = history(service)?.list_trash(Some(id), is_allowed).await?.into_iter().next();
+    found.ok_or_else(|| HttpError::new(ErrorCode::NotInTrash, "document not found in your trash"))
 }

@@ -3,6 +3,7 @@
 use axum::extract::{FromRequest, Request};
 use bytes::Bytes;
 use rustidocs_runtime::time::{Duration, timeout};
+use shared::error_code::ErrorCode;
 use shared::limits::FILE_BYTES_MAX;
 use utoipa::ToSchema;
 
@@ -34,6 +35,11 @@ pub(crate) async fn receive(
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
         .await
         .map_err(|_| HttpError::request_timeout("the upload timed out"))?
-        .map_err(|_| HttpError::too_large(format!("the file exceeds the limit of {FILE_BYTES_MAX} bytes")))?;
+        .map_err(|_| {
+            HttpError::new(
+                ErrorCode::FileTooLarge { limit: FILE_BYTES_MAX },
+                format!("the file exceeds the limit of {FILE_BYTES_MAX} bytes"),
+            )
+        })?;
     Ok((place, file))
 }

@@ -6,7 +6,7 @@
 use std::sync::{Arc, LazyLock};
 
 use axum::body::{Body, to_bytes};
-use axum::extract::Request;
+use axum::extract::{Request, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
@@ -21,17 +21,19 @@ use rmcp::service::RequestContext;
 use rmcp::transport::streamable_http_server::session::never::NeverSessionManager;
 use rmcp::transport::streamable_http_server::{StreamableHttpServerConfig, StreamableHttpService};
 use rmcp::{ErrorData, RoleServer, ServerHandler};
+use rustidocs_document::api::Timestamp;
 use rustidocs_runtime::time::now_ms;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use shared::limits::PROGRAM_VALUES_BYTES_MAX;
-use shared::names::path_segment;
+use shared::names::{API_PREFIX, path_segment};
 
 use super::Caller;
 use super::documents::text_files::run_with_permit;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::auth::Claims;
 use crate::replica::Replicas;
+use crate::replica::calls::Problem;
 use crate::replica::calls::call::ApiTask;
 use crate::replica::calls::{ApiCall, named_author};
 use crate::runtime::fetch::Failure;
@@ -69,7 +71,8 @@ struct Agent {
 }
 
 pub(super) async fn serve(
-    Extension((api, replicas)): Extension<(Router, Arc<Replicas>)>,
+    State(replicas): State<Arc<Replicas>>,
+    Extension(api): Extension<Router>,
     Caller(_, claims, _): Caller<IgnoredAny>,
     request: Request,
 ) -> Response {
@@ -116,7 +119,7 @@ impl ServerHandler for Agent {
         let tool = tool.ok_or_else(|| ErrorData::invalid_params("unknown tool", None))?;
         let result = match self.call(tool, call.arguments.unwrap_or_default()).await {
             Ok(text) => CallToolResult::success(vec![ContentBlock::text(text)]),
-            Err(error) => CallToolResult::error(vec![ContentBlock::text(error.to_string())]),
+            Err(error) => CallToolResult::error(vec![ContentBlock::text(problem_details(error))]),
         };
         Ok(result.into())
     }
@@ -139,11 +142,11 @@ impl Agent {
             }
         }
         if ["edit_document", "write_range", "upsert_records"].contains(&&*tool.name) {
-            result["started_at"] = started_at.into();
+            result["started_at"] = json!(Timestamp::from_millis(started_at));
         }
         let is_read = tool.annotations.as_ref().is_some_and(|it| it.read_only_hint == Some(true));
         let text = Some(result.to_string()).filter(|text| !is_read || text.len() <= RESULT_BYTES_MAX);
-        Ok(text.ok_or("the result is too large: request a smaller range or fewer results")?)
+        Ok(text.ok_or_else(result_too_large)?)
     }
 
     async fn run(&self, tool: &str, mut arguments: JsonObject) -> Result<Value, Failure> {
@@ -158,7 +161,7 @@ impl Agent {
             }
             "create_document" => (Method::POST, String::new()),
             "read_document" => return self.read_part(&document, arguments).await,
-            "edit_document" => (Method::POST, "edits".into()),
+            "edit_document" => (Method::POST, "commands".into()),
             "describe_workbook" => (Method::GET, "tables".into()),
             "read_range" => (Method::GET, format!("values/{}", take_segment(&mut arguments, "range")?)),
             "write_range" => (Method::PUT, format!("values/{}", take_segment(&mut arguments, "range")?)),
@@ -167,16 +170,18 @@ impl Agent {
                 let path = format!("tables/{}/records", take_segment(&mut arguments, "table")?);
                 (if tool == "list_records" { Method::GET } else { write }, path)
             }
-            "comment" if arguments.is_empty() => (Method::GET, "comments".into()),
+            "comment" if arguments.keys().all(|name| name == "limit" || name == "cursor") => {
+                (Method::GET, "comments".into())
+            }
             "comment" => {
                 let action = if arguments.contains_key("thread") { "reply" } else { "add" };
                 arguments.insert("do".into(), action.into());
                 (Method::POST, "comments".into())
             }
-            "list_changes" if arguments.contains_key("since") => {
-                (Method::GET, "versions/current/changes".into())
+            "list_changes" if arguments.contains_key("base") => {
+                (Method::GET, "revisions/current/changes".into())
             }
-            "list_changes" => (Method::GET, "versions".into()),
+            "list_changes" => (Method::GET, "revisions".into()),
             "revert_changes" => {
                 arguments.insert("author".into(), json!(named_author(self.claims.author())));
                 (Method::POST, "revert".into())
@@ -228,19 +233,41 @@ impl Agent {
         } else {
             body = Value::Object(arguments).to_string();
         }
-        let request = Request::builder().method(method).uri(path).header(CONTENT_TYPE, "application/json");
+        let request = Request::builder()
+            .method(method)
+            .uri(format!("{API_PREFIX}{path}"))
+            .header(CONTENT_TYPE, "application/json");
         let mut request = request.header(CONTENT_LENGTH, body.len()).body(Body::from(body))?;
         request.headers_mut().extend(self.token.clone().map(|token| (AUTHORIZATION, token)));
         self.connection.clone().and_then(|connection| request.extensions_mut().insert(connection));
         let (head, body) = TowerToHyperService::new(self.api.clone()).call(request).await?.into_parts();
-        let body = String::from_utf8(to_bytes(body, PROGRAM_VALUES_BYTES_MAX).await?.into())?;
+        let body = String::from_utf8(
+            to_bytes(body, PROGRAM_VALUES_BYTES_MAX).await.map_err(|_| result_too_large())?.into(),
+        )?;
         if head.status.is_success() {
             return Ok(body);
         }
-        let mut problem: JsonObject = serde_json::from_str(&body)?;
-        problem.retain(|name, _| ["code", "detail", "pointer"].contains(&&name[..]));
-        Err(Value::Object(problem).to_string().into())
+        Err(ErrorResponse(body).into())
     }
+}
+
+/// The problem details that the HTTP API responded with.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct ErrorResponse(String);
+
+/// Formats a tool's failure as the same object that the HTTP API returns. Failures without a code of their
+/// own are invalid arguments.
+fn problem_details(failure: Failure) -> String {
+    if let Some(ErrorResponse(details)) = failure.downcast_ref() {
+        return details.clone();
+    }
+    let problem = failure.downcast::<Problem>().map_or_else(Problem::invalid, |problem| *problem);
+    json!(problem.details()).to_string()
+}
+
+fn result_too_large() -> Problem {
+    Problem::too_large("the result is too large: request a smaller range or fewer results")
 }
 
 /// Removes a required argument, and encodes it as a path segment.

@@ -10,9 +10,10 @@ use rustidocs_document::cluster::{ClusterReport, ProblemKind};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 
-use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult};
+use crate::api::http::{Caller, EmptyQuery, GlobalAdmin, HttpError, HttpResult};
 use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
 use crate::runtime::health::HealthReport;
@@ -34,7 +35,8 @@ const SECRET_REASON: &str =
 /// # Errors
 ///
 /// Fails with 503 if the service cannot save any edits.
-#[utoipa::path(get, path = "/healthz", tag = "service", security(()),
+#[utoipa::path(get, path = "/healthz", tag = "service", operation_id = "check_health",
+    security(()),
     responses((status = 200, description = "The service is saving edits.", body = Object)))]
 pub async fn healthz(
     State(service): State<Arc<Service>>,
@@ -49,7 +51,7 @@ pub async fn healthz(
     let saved = saved.map_err(|error| {
         let causes = problems.iter().filter(|it| it.kind != ProblemKind::NotSaving);
         let reason = causes.fold(format!("{error}."), |reason, it| format!("{reason} {}", it.message));
-        HttpError::unavailable(if may_know { &reason } else { SECRET_REASON })
+        HttpError::new(ErrorCode::Unhealthy, if may_know { &reason } else { SECRET_REASON })
     })?;
     let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
         Some(false) => "ok",
@@ -80,7 +82,7 @@ pub async fn healthz(
 /// # Errors
 ///
 /// Fails if permission is denied.
-#[utoipa::path(get, path = "/metrics", tag = "service",
+#[utoipa::path(get, path = "/metrics", tag = "service", operation_id = "read_metrics",
     responses((status = 200,
         description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
 pub async fn metrics(Caller(service, claims, _): Caller) -> HttpResult<impl IntoResponse> {
@@ -108,13 +110,12 @@ pub async fn metrics(Caller(service, claims, _): Caller) -> HttpResult<impl Into
 /// # Errors
 ///
 /// Fails if the caller is not a global administrator, or no node responds.
-#[utoipa::path(get, path = "/cluster", tag = "service",
+#[utoipa::path(get, path = "/cluster", tag = "service", operation_id = "read_cluster",
     responses((status = 200, description = "The status of each machine.", body = ClusterReport)))]
-pub async fn cluster(Caller(service, claims, _): Caller) -> HttpResult<Json<ClusterReport>> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
+pub async fn cluster(GlobalAdmin(service, ..): GlobalAdmin) -> HttpResult<Json<ClusterReport>> {
     let report = service.health.request_check().await.cluster;
     if report.machines.is_empty() {
-        return Err(HttpError::unavailable(report.risk.unwrap_or_default()));
+        return Err(HttpError::new(ErrorCode::Unhealthy, report.risk.unwrap_or_default()));
     }
     Ok(Json(report))
 }

@@ -3,6 +3,8 @@
 //! - [`health`]: `/healthz`, `/metrics` and `/cluster`. [`webhooks`]: `/webhooks`.
 //! - [`help`]: `/help`. [`openapi`]: `/openapi.json`.
 
+#[cfg(test)]
+mod conventions_test;
 pub mod health;
 pub mod help;
 pub mod openapi;

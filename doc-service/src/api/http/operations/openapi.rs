@@ -1,95 +1,121 @@
-//! `/openapi.json`: the HTTP API description, generated from the handlers and their types.
+//! `/openapi.json`: the HTTP API description, generated from the routes and their types. A copy is
+//! committed as `doc-service/openapi.json`, so that every change to the API shows up in a review.
 
 use std::sync::LazyLock;
 
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
+use serde::Serialize;
 use serde_json::{Value, json};
+use shared::error_code::ErrorCode;
+use utoipa::OpenApi;
+use utoipa::openapi::path::{Operation, PathItem};
+use utoipa::openapi::schema::{AdditionalProperties, Type};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
-use utoipa::openapi::{Content, Ref, ResponseBuilder};
-use utoipa::{Modify, OpenApi};
+use utoipa::openapi::{Content, Ref, RefOr, ResponseBuilder, Schema};
 
-use super::{health, webhooks};
-use crate::api::http::EmptyQuery;
-use crate::api::http::documents::{
-    self, comments, conflicts, content, events, excerpts, files, images, records, roots, shortcuts, trash,
-    versions,
-};
 use crate::api::http::error::PROBLEM_TYPE;
-use crate::api::http::team::{access, audit, inbox, links, members, session, sharing};
-use crate::replica::calls::call::ProblemDetails;
+use crate::api::http::{EmptyQuery, routes};
+use crate::replica::calls::problem::ProblemDetails;
 use crate::replica::events::event::Event;
 
+/// The parts of the description that do not belong to a route.
 #[derive(OpenApi)]
 #[openapi(
-    info(title = "RustiDocs",
+    info(title = "RustiDocs", version = "1",
         description = "Real-time collaborative editing for documents and spreadsheets."),
     // The server URL is relative to `openapi.json`, so it also works behind a proxy.
-    servers((url = ".")),
-    paths(
-        documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
-        content::read_values, content::write_values, content::append_rows, content::edit,
-        content::read_content, content::write_content, events::follow, images::add, images::read,
-        images::delete, records::list_tables, records::list_records, records::add_records,
-        records::update_records, records::upsert_records, records::delete_records,
-        excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
-        versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
-        comments::list, comments::change, documents::references::list,
-        shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
-        members::list, members::add, members::change, members::remove, members::invite, members::usage,
-        sharing::share, sharing::release_all, audit::list, audit::export,
-        sharing::list_folders, sharing::share_folder, sharing::rename_folder, sharing::unshare_folder,
-        inbox::list, inbox::dismiss, inbox::grant, inbox::request_access,
-        session::ways, session::sign_in, session::sign_out, session::list, session::end, session::send_link,
-        trash::list, trash::status, trash::restore, trash::purge,
-        files::import, crate::api::http::documents::text_files::paste, roots::list, roots::remove,
-        access::access, links::list, links::make, links::change, links::revoke,
-        webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
+    servers((url = "../..")),
+    tags(
+        (name = "documents", description = "Documents"),
+        (name = "content", description = "Content"),
+        (name = "records", description = "Tables and records"),
+        (name = "comments", description = "Comments and suggestions"),
+        (name = "history", description = "Version history and trash"),
+        (name = "sharing", description = "Sharing"),
+        (name = "team", description = "Members, sessions and the audit log"),
+        (name = "webhooks", description = "Webhooks"),
+        (name = "service", description = "The service"),
     ),
-    components(schemas(ProblemDetails, Event, rustidocs_files::Format)),
+    components(schemas(ErrorCode, ProblemDetails, Event, rustidocs_files::Format)),
     // No token is required if the service listens on loopback and has no secret configured.
     security(("token" = []), ()),
-    modifiers(&CommonComponents),
 )]
-pub(super) struct Api;
+struct Common;
 
-/// Adds the components that all operations share: token authentication and the error format.
-struct CommonComponents;
+/// The description as it is served.
+#[derive(Serialize)]
+struct Published {
+    /// Not converted to a [`Value`], which would sort the media types of a response. Client generators use
+    /// the first one.
+    #[serde(flatten)]
+    api: utoipa::openapi::OpenApi,
+    components: Value,
+}
 
-impl Modify for CommonComponents {
-    fn modify(&self, api: &mut utoipa::openapi::OpenApi) {
-        let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
-        api.components.get_or_insert_default().add_security_scheme("token", token);
-        let problem = |description| {
-            let details = Content::new(Some(Ref::from_schema_name("ProblemDetails")));
-            ResponseBuilder::new().description(description).content(PROBLEM_TYPE, details).build().into()
-        };
-        for path in api.paths.paths.values_mut() {
-            let operations =
-                [&mut path.get, &mut path.put, &mut path.post, &mut path.patch, &mut path.delete];
-            for operation in operations.into_iter().flatten() {
-                operation.responses.responses.extend([
-                    ("4XX".to_owned(), problem("The request was rejected. Nothing was changed.")),
-                    ("5XX".to_owned(), problem("The service is temporarily unavailable.")),
-                ]);
+/// Returns the OpenAPI 3.1 description of this API.
+///
+/// Requires no token.
+#[utoipa::path(get, path = "/openapi.json", tag = "service", operation_id = "read_openapi", security(()),
+    responses((status = 200, description = "The description.", body = Object)))]
+pub async fn serve(_: EmptyQuery) -> impl IntoResponse {
+    static JSON: LazyLock<String> = LazyLock::new(published_json);
+    ([(CONTENT_TYPE, "application/json")], JSON.as_str())
+}
+
+/// Describes all routes, with what they have in common: token authentication and the error format.
+pub(super) fn description() -> utoipa::openapi::OpenApi {
+    let mut api = Common::openapi().merge_from(routes::description());
+    let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
+    api.components.get_or_insert_default().add_security_scheme("token", token);
+
+    let problem = |description| {
+        let details = Content::new(Some(Ref::from_schema_name("ProblemDetails")));
+        ResponseBuilder::new().description(description).content(PROBLEM_TYPE, details).build().into()
+    };
+    for (_, operation) in api.paths.paths.values_mut().flat_map(operations) {
+        allow_members_in_free_form_responses(operation);
+        operation.responses.responses.extend([
+            ("4XX".to_owned(), problem("The request was rejected. Nothing was changed.")),
+            ("5XX".to_owned(), problem("The service is temporarily unavailable.")),
+        ]);
+    }
+    api
+}
+
+/// Returns the methods of a path, and their operations.
+pub(super) fn operations(path: &mut PathItem) -> impl Iterator<Item = (&'static str, &mut Operation)> {
+    let all = [
+        ("GET", &mut path.get),
+        ("POST", &mut path.post),
+        ("PUT", &mut path.put),
+        ("PATCH", &mut path.patch),
+        ("DELETE", &mut path.delete),
+    ];
+    all.into_iter().filter_map(|(method, operation)| Some((method, operation.as_mut()?)))
+}
+
+fn published_json() -> String {
+    let mut api = description();
+    let mut components = json!(api.components.take());
+    simplify_for_generators(&mut components["schemas"]);
+    serde_json::to_string_pretty(&Published { api, components }).unwrap_or_default() + "\n"
+}
+
+/// States that a free-form object can have members. Some generators would otherwise treat it as empty.
+fn allow_members_in_free_form_responses(operation: &mut Operation) {
+    for response in operation.responses.responses.values_mut() {
+        let RefOr::T(response) = response else { continue };
+        for content in response.content.values_mut() {
+            if let RefOr::T(content) = content
+                && let Some(RefOr::T(Schema::Object(object))) = &mut content.schema
+                && object.schema_type == Type::Object.into()
+                && object.properties.is_empty()
+            {
+                object.additional_properties.get_or_insert(Box::new(AdditionalProperties::FreeForm(true)));
             }
         }
     }
-}
-
-/// Returns the API description (OpenAPI 3.1). Requires no token.
-pub async fn description(_: EmptyQuery) -> impl IntoResponse {
-    static JSON: LazyLock<String> = LazyLock::new(|| {
-        let mut api = Api::openapi();
-        let mut components = json!(api.components.take());
-        simplify_for_generators(&mut components["schemas"]);
-        // Generators use the first media type of a response, and converting `paths` to a value would sort
-        // them.
-        let free_form = r#"{"type":"object","additionalProperties":true}"#;
-        let paths = api.to_json().unwrap_or_default().replace(r#"{"type":"object"}"#, free_form);
-        paths.replacen('{', &format!(r#"{{"components":{components},"#), 1)
-    });
-    ([(CONTENT_TYPE, "application/json")], JSON.as_str())
 }
 
 /// Rewrites schemas into equivalent forms that client generators support. They cannot combine `allOf` with
@@ -99,7 +125,7 @@ fn simplify_for_generators(schemas: &mut Value) {
     for name in ["Command", "TextCommand", "CommentCommand", "Event", "StyleChange"] {
         let mut references = Vec::new();
         for variant in variants(&original[name], &original) {
-            let tags = ["do", "what", "type"].map(|tag| &variant["properties"][tag]["enum"][0]);
+            let tags = ["do", "type"].map(|tag| &variant["properties"][tag]["enum"][0]);
             let mut words: Vec<_> = tags.into_iter().filter_map(Value::as_str).collect();
             let label = variant["required"][0].as_str().or(variant["enum"][0].as_str());
             words.extend(label.filter(|_| words.is_empty()));
@@ -109,7 +135,7 @@ fn simplify_for_generators(schemas: &mut Value) {
         }
         schemas[name] = json!({ "oneOf": references });
     }
-    let inlined = ["Operation", "TableOperation", "EventPayload", "CommentAction"];
+    let inlined = ["Operation", "EventPayload", "CommentAction"];
     schemas.as_object_mut().into_iter().for_each(|all| all.retain(|name, _| !inlined.contains(&&name[..])));
     relax(schemas);
 }
@@ -149,11 +175,37 @@ fn relax(schema: &mut Value) {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+
+    /// If the file is out of date, this test regenerates it and fails, so the next run passes.
+    #[test]
+    fn committed_description_is_up_to_date() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/openapi.json");
+        let expected = published_json();
+        if std::fs::read_to_string(path).ok().as_ref() != Some(&expected) {
+            std::fs::write(path, expected).unwrap();
+            panic!("the API has changed, and {path} has been regenerated: review the difference");
+        }
+    }
+
+    #[test]
+    fn every_operation_has_a_unique_id_a_summary_and_error_responses() {
+        let mut ids = BTreeSet::new();
+        for (path, item) in &mut description().paths.paths {
+            for (method, operation) in operations(item) {
+                assert!(ids.insert(operation.operation_id.clone().unwrap()), "{method} {path}");
+                assert!(operation.summary.as_ref().is_some_and(|text| !text.is_empty()), "{method} {path}");
+                let responses = &operation.responses.responses;
+                assert!(responses.contains_key("4XX") && responses.contains_key("5XX"), "{method} {path}");
+            }
+        }
+    }
 
     #[test]
     fn every_referenced_schema_is_defined() {
-        let api = Api::openapi();
+        let api = description();
         let (json, schemas) = (api.to_json().unwrap(), api.components.unwrap().schemas);
         for reference in json.split("#/components/schemas/").skip(1) {
             let name = reference.split('"').next().unwrap();

@@ -4,31 +4,28 @@
 use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
+use rustidocs_document::api::Page;
 use rustidocs_document::users::member::AuditAction;
-use serde::Serialize;
-use utoipa::ToSchema;
+use shared::error_code::ErrorCode;
 
-use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
-use crate::auth::AccessRole;
+use crate::api::http::query::Paged;
+use crate::api::http::{GlobalAdmin, HttpError, HttpResult, JsonBody, PathParam};
 use crate::replica::calls::Problem;
+use crate::store::paging::PageQuery;
 use crate::store::webhooks::{CreateWebhookRequest, Webhook, WebhookError, WebhookStatus};
 
-/// All webhooks.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct WebhookList {
-    webhooks: Vec<WebhookStatus>,
-}
+type WebhookStatusPage = Page<WebhookStatus>;
 
 /// Lists webhooks and their delivery status.
 ///
 /// # Errors
 ///
 /// Fails if permission is denied, or the cluster is unavailable.
-#[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks",
-    responses((status = 200, description = "The list of webhooks.", body = WebhookList)))]
-pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<WebhookList>> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await? }))
+#[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks", params(PageQuery),
+    responses((status = 200, description = "The list of webhooks.", body = WebhookStatusPage)))]
+pub async fn list(GlobalAdmin(service, _, query): GlobalAdmin<Paged>) -> HttpResult<Json<WebhookStatusPage>> {
+    let webhooks = service.catalog.webhooks.list().await?;
+    Ok(Json(query.page().select_by_key("webhooks", webhooks, |status| status.webhook.id.clone())?))
 }
 
 /// Adds a webhook. Its secret is only returned in this response.
@@ -40,10 +37,9 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<Webhook
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
-    Caller(service, claims, _): Caller,
+    GlobalAdmin(service, claims, _): GlobalAdmin,
     body: JsonBody<CreateWebhookRequest>,
 ) -> HttpResult<(StatusCode, Json<Webhook>)> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0, &claims).await {
         Ok(webhook) => {
             // The rest of the URL may contain a secret.
@@ -56,7 +52,7 @@ pub async fn add(
             Err(Problem::invalid(why).with_pointer(&format!("/{field}")).into())
         }
         Err(full @ WebhookError::Full) => Err(HttpError::conflict(full)),
-        Err(away @ WebhookError::Cluster(_)) => Err(HttpError::unavailable(away)),
+        Err(WebhookError::Cluster(error)) => Err(error.into()),
     }
 }
 
@@ -68,11 +64,10 @@ pub async fn add(
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "remove_webhook",
     params(("id" = String, Path, description = "The webhook ID.")),
     responses((status = 204, description = "Removed successfully.")))]
-pub async fn remove(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
+pub async fn remove(GlobalAdmin(service, claims, _): GlobalAdmin, id: PathParam) -> HttpResult<StatusCode> {
     let Path(id) = id?;
     if !service.catalog.webhooks.remove(&id).await? {
-        return Err(HttpError::not_found("webhook not found"));
+        return Err(HttpError::new(ErrorCode::NoWebhook, "webhook not found"));
     }
     service.auth.audit.record(&claims, AuditAction::RemovedWebhook, None, id).await;
     Ok(StatusCode::NO_CONTENT)

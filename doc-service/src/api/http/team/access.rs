@@ -1,35 +1,27 @@
-//! `/access`: returns a client's permissions, so it can hide unavailable actions.
+//! `/access` and `/documents/{id}/access`: a client's permissions, so it can hide unavailable actions.
 
 use axum::Json;
 use rustidocs_document::users::Access;
-use serde::Deserialize;
-use shared::names::DocumentId;
 
-use crate::api::http::{Caller, HttpError, HttpResult};
+use crate::api::http::documents::DocumentPath;
+use crate::api::http::documents::request::Reader;
+use crate::api::http::{Caller, HttpResult};
 
-/// Query parameters.
-#[derive(Debug, Deserialize, utoipa::IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct AccessQuery {
-    /// The document id. Omit for the document list.
-    document: Option<String>,
-}
-
-/// Returns the caller's access to a document or to the document list.
+/// Returns the caller's access to the document list.
 ///
 /// # Errors
 ///
-/// Fails if the query is malformed, or the caller has no access.
-#[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
+/// Fails if the caller has no access.
+#[utoipa::path(get, path = "/access", tag = "sharing", operation_id = "read_access",
     responses((status = 200, description = "The caller's permissions.", body = Access)))]
-pub async fn access(Caller(service, claims, query): Caller<AccessQuery>) -> HttpResult<Json<Access>> {
-    let auth = &service.auth;
-    Ok(Json(match query.document {
-        Some(id) => {
-            let id: DocumentId = id.parse().map_err(HttpError::bad_request)?;
-            auth.access(&claims, auth.role(&claims, &id).await?)
-        }
-        None => Access { links: false, ..auth.access(&claims, auth.document_list_role(&claims)?) },
-    }))
+pub async fn to_workspace(Caller(service, claims, _): Caller) -> HttpResult<Json<Access>> {
+    let role = service.auth.document_list_role(&claims)?;
+    Ok(Json(Access { links: false, ..service.auth.access(&claims, role) }))
+}
+
+/// Returns the caller's access to a document.
+#[utoipa::path(get, path = "/documents/{id}/access", tag = "sharing", operation_id = "read_document_access",
+    params(DocumentPath), responses((status = 200, description = "The caller's permissions.", body = Access)))]
+pub async fn to_document(Reader(request, _): Reader) -> Json<Access> {
+    Json(request.service.auth.access(&request.claims, request.role))
 }

@@ -5,18 +5,23 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use futures_util::stream;
+use rustidocs_document::api::{Page, Timestamp};
 use rustidocs_document::users::member::{AuditAction, AuditEntry};
 use rustidocs_runtime::client::document::LogId;
-use rustidocs_runtime::time::Duration;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::json;
-use utoipa::{IntoParams, ToSchema};
+use shared::limits::PAGE_ITEMS_MAX;
+use utoipa::IntoParams;
 
-use crate::api::http::{Caller, HttpError, HttpResult};
-use crate::auth::{AccessRole, Claims};
+use crate::api::http::query::Paged;
+use crate::api::http::{GlobalAdmin, HttpResult};
 use crate::service::Service;
 use crate::store::audit::{AuditFilter, search};
 use crate::store::catalog::CatalogError;
+use crate::store::paging::{PageQuery, cursor};
+
+/// The name of the list in cursors.
+const LIST: &str = "audit";
 
 const CSV_HEADER: &str = "id,time,action,repeats,name,member,link,from,document,detail\r\n";
 
@@ -25,37 +30,31 @@ const CSV_HEADER: &str = "id,time,action,repeats,name,member,link,from,document,
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AuditQuery {
-    /// The `next` value of the previous response, or an entry id. Only older entries are listed.
-    before: Option<String>,
     /// Only list the actions of the member or share link with this id.
     user: Option<String>,
     /// Only list actions on the document with this id.
     document: Option<String>,
 }
 
-/// One page of the audit log.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct AuditList {
-    /// The entries, newest first. With a filter, a page can be empty even though there are more.
-    entries: Vec<AuditEntry>,
-    /// True if there may be older entries.
-    more: bool,
-    /// The value of `before` for the next page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
-}
+type AuditEntryPage = Page<AuditEntry>;
 
-/// Lists who signed in, and who opened, shared, exported, deleted or restored documents.
+/// Lists who signed in, and who opened, shared, exported, deleted or restored documents, newest first.
 ///
 /// # Errors
 ///
 /// Fails if the caller is not a global administrator, or the cluster or the object store is unavailable.
-#[utoipa::path(get, path = "/audit", tag = "rights", operation_id = "audit", params(AuditQuery),
-    responses((status = 200, description = "The audit log entries.", body = AuditList)))]
-pub async fn list(Caller(service, claims, query): Caller<AuditQuery>) -> HttpResult<Json<AuditList>> {
-    let (filter, before) = authorize(&service, &claims, query)?;
-    let (entries, next) = search(&service.client, service.history.as_deref(), &filter, before).await?;
-    Ok(Json(AuditList { entries, more: next.is_some(), next: next.map(|id| id.to_string()) }))
+#[utoipa::path(get, path = "/audit", tag = "team", operation_id = "list_audit_entries",
+    params(AuditQuery, PageQuery),
+    responses((status = 200, description = "The audit log entries.", body = AuditEntryPage)))]
+pub async fn list(
+    GlobalAdmin(service, _, query): GlobalAdmin<Paged<AuditQuery>>,
+) -> HttpResult<Json<AuditEntryPage>> {
+    let (page, AuditQuery { user, document }) = query.split();
+    let filter = AuditFilter { user, document };
+    let before = page.log_position(LIST)?;
+    let (data, next) =
+        search(&service.client, service.history.as_deref(), &filter, before, page.limit()?).await?;
+    Ok(Json(Page { data, next_cursor: next.map(|id| cursor(LIST, &id.to_string())) }))
 }
 
 /// Downloads all matching entries as CSV. If reading fails halfway, the connection is closed with an error.
@@ -63,13 +62,13 @@ pub async fn list(Caller(service, claims, query): Caller<AuditQuery>) -> HttpRes
 /// # Errors
 ///
 /// Fails if the caller is not a global administrator, or the cluster or the object store is unavailable.
-#[utoipa::path(get, path = "/audit/export", tag = "rights", operation_id = "export_audit", params(AuditQuery),
+#[utoipa::path(get, path = "/audit/export", tag = "team", operation_id = "export_audit", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", content((String = "text/csv")))))]
-pub async fn export(Caller(service, claims, query): Caller<AuditQuery>) -> HttpResult {
-    let (filter, before) = authorize(&service, &claims, query)?;
+pub async fn export(GlobalAdmin(service, claims, query): GlobalAdmin<AuditQuery>) -> HttpResult {
+    let filter = AuditFilter { user: query.user, document: query.document };
     service.auth.audit.flush(true).await;
     service.auth.audit.record(&claims, AuditAction::Exported, None, "audit log").await;
-    let (first, next) = csv_page(&service, &filter, before).await?;
+    let (first, next) = csv_page(&service, &filter, None).await?;
     let rest = stream::try_unfold(next, move |before| {
         let (service, filter) = (service.clone(), filter.clone());
         async move {
@@ -85,30 +84,18 @@ pub async fn export(Caller(service, claims, query): Caller<AuditQuery>) -> HttpR
     Ok((headers, Body::from_stream(all)).into_response())
 }
 
-fn authorize(
-    service: &Service,
-    claims: &Claims,
-    query: AuditQuery,
-) -> HttpResult<(AuditFilter, Option<LogId>)> {
-    service.auth.require_global_role(claims, AccessRole::Admin)?;
-    let AuditQuery { before, user, document } = query;
-    let before = before.map(|id| id.parse().ok().filter(|id| *id > LogId::START));
-    let before =
-        before.map(|id| id.ok_or_else(|| HttpError::bad_request("`before` must be an audit log entry id")));
-    Ok((AuditFilter { user, document }, before.transpose()?))
-}
-
 async fn csv_page(
     service: &Service,
     filter: &AuditFilter,
     before: Option<LogId>,
 ) -> Result<(String, Option<LogId>), CatalogError> {
-    let (entries, next) = search(&service.client, service.history.as_deref(), filter, before).await?;
+    let (entries, next) =
+        search(&service.client, service.history.as_deref(), filter, before, PAGE_ITEMS_MAX).await?;
     Ok((entries.into_iter().map(csv_row).collect(), next))
 }
 
 fn csv_row(AuditEntry { id, time, action, by, from, document, detail, repeats }: AuditEntry) -> String {
-    let time = humantime::format_rfc3339_millis(std::time::UNIX_EPOCH + Duration::from_millis(time));
+    let time = Timestamp::from_millis(time);
     let (action, repeats) = (json!(action).as_str().map(String::from), repeats.map(|it| it.to_string()));
     let fields = [
         Some(id),

@@ -1,35 +1,36 @@
-//! `/inbox` and `/requests/{ID}`: a member's notifications, and requests for access.
+//! `/inbox` and `/documents/{id}/access-requests`: a member's notifications, and requests for access.
+
+use std::cmp::Reverse;
 
 use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
+use rustidocs_document::api::Page;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::{AuditAction, InboxItem, InboxKind};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use shared::error_code::ErrorCode;
 use shared::names::DEFAULT_WORKSPACE;
 use utoipa::ToSchema;
 
 use super::sharing::share_document;
 use crate::api::http::documents::DocumentPath;
+use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::{now_secs, role_for_listed_document};
 use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::service::Event;
 use crate::store::catalog::{MetaLookup, Sharing};
 use crate::store::inbox::Inbox;
+use crate::store::paging::PageQuery;
 
 /// Advance notice before a member's last session expires, in seconds.
 const SESSION_WARNING_S: u64 = 14 * 24 * 3_600;
 
-/// A member's notifications.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct InboxList {
-    /// The items, newest first.
-    items: Vec<InboxItem>,
-}
+type InboxItemPage = Page<InboxItem>;
 
-/// Body of `POST /requests/{ID}`.
+/// Body of `POST /documents/{id}/access-requests`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccessRequest {
@@ -37,14 +38,14 @@ pub struct AccessRequest {
     role: AccessRole,
 }
 
-/// Lists the caller's mentions, replies, shares and access requests.
+/// Lists the caller's mentions, replies, shares and access requests, newest first.
 ///
 /// # Errors
 ///
 /// Fails if the caller is not a member.
-#[utoipa::path(get, path = "/inbox", tag = "rights", operation_id = "list_inbox",
-    responses((status = 200, description = "The notifications.", body = InboxList)))]
-pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<InboxList>> {
+#[utoipa::path(get, path = "/inbox", tag = "team", operation_id = "list_inbox", params(PageQuery),
+    responses((status = 200, description = "The notifications.", body = InboxItemPage)))]
+pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<InboxItemPage>> {
     let (member, soon) = (member(&claims)?, now_secs() + SESSION_WARNING_S);
     let mut items = Inbox::of(&service.client, member).items().await?;
     if let Some(end) = claims.expires.filter(|end| *end < soon) {
@@ -54,10 +55,10 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<InboxLi
             let (id, by, title, document, role) =
                 ("session".into(), Author::default(), String::new(), None, None);
             let kind = InboxKind::SessionEnding;
-            items.insert(0, InboxItem { id, time: end * 1_000, kind, by, title, document, role });
+            items.push(InboxItem { id, time: end * 1_000, kind, by, title, document, role });
         }
     }
-    Ok(Json(InboxList { items }))
+    Ok(Json(query.page().select_by_key("inbox", items, |item| (Reverse(item.time), item.id.clone()))?))
 }
 
 /// Removes a notification. Succeeds if it has already been removed.
@@ -65,7 +66,7 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<InboxLi
 /// # Errors
 ///
 /// Fails if the caller is not a member.
-#[utoipa::path(delete, path = "/inbox/{item}", tag = "rights", operation_id = "dismiss_inbox_item",
+#[utoipa::path(delete, path = "/inbox/{item}", tag = "team", operation_id = "dismiss_inbox_item",
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The item was removed.")))]
 pub async fn dismiss(Caller(service, claims, _): Caller, item: PathParam) -> HttpResult<StatusCode> {
@@ -79,7 +80,7 @@ pub async fn dismiss(Caller(service, claims, _): Caller, item: PathParam) -> Htt
 /// # Errors
 ///
 /// Fails if there is no such request, or the caller can no longer share the document.
-#[utoipa::path(post, path = "/inbox/{item}/grant", tag = "rights", operation_id = "grant_access_request",
+#[utoipa::path(post, path = "/inbox/{item}/grant", tag = "team", operation_id = "grant_access_request",
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The member has access.")))]
 pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpResult<StatusCode> {
@@ -90,7 +91,7 @@ pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpR
         by: Author { id: Some(user), .. }, document: Some(id), role: Some(role), time, ..
     }) = request
     else {
-        return Err(HttpError::not_found("access request not found"));
+        return Err(HttpError::new(ErrorCode::NoAccessRequest, "access request not found"));
     };
     let id = id.parse().map_err(HttpError::bad_request)?;
     service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
@@ -114,7 +115,8 @@ pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpR
 /// # Errors
 ///
 /// Fails if the caller is not a member.
-#[utoipa::path(post, path = "/requests/{id}", tag = "rights", params(DocumentPath), request_body = AccessRequest,
+#[utoipa::path(post, path = "/documents/{id}/access-requests", tag = "sharing", operation_id = "request_access",
+    params(DocumentPath), request_body = AccessRequest,
     responses((status = 204, description = "The request was sent if the document exists.")))]
 pub async fn request_access(
     DocumentCaller(service, claims, id, _): DocumentCaller,
@@ -148,5 +150,5 @@ pub async fn request_access(
 }
 
 fn member(claims: &Claims) -> Result<&str, AccessDenied> {
-    claims.member().ok_or(AccessDenied::Elsewhere)
+    claims.member().ok_or(AccessDenied::OutOfScope)
 }

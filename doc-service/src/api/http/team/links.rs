@@ -1,30 +1,36 @@
-//! `/links/{ID}`: list, create, update and revoke a document's share links.
+//! `/documents/{id}/links`: list, create, update and revoke a document's share links.
 
 use axum::Json;
+use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::api::{Page, Timestamp};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use shared::limits::DOCUMENT_LINKS_MAX;
-use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::members::check_name;
 use crate::api::http::documents::DocumentPath;
-use crate::api::http::{DocumentCaller, HttpError, HttpResult, JsonBody};
+use crate::api::http::documents::request::{DocumentRequest, Manager};
+use crate::api::http::patch;
+use crate::api::http::query::Paged;
+use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
 use crate::auth::authorizer::now_secs;
 use crate::auth::claims::TokenScope;
 use crate::auth::links::ShareLink;
 use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
 use crate::service::Service;
 use crate::store::export::ExportError;
+use crate::store::paging::PageQuery;
 
 /// Timeout for searching a spreadsheet for hidden content.
 const HIDDEN_CHECK_DEADLINE: Duration = Duration::from_secs(1);
 
-/// Body of `POST /links/{ID}`.
+/// Body of `POST /documents/{id}/links`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewLink)]
@@ -35,10 +41,10 @@ pub struct CreateLinkRequest {
     name: Option<String>,
     /// Time until the link expires, such as `7d`.
     #[schema(example = "7d")]
-    expires: Option<String>,
+    expires_in: Option<String>,
 }
 
-/// Body of `PATCH /links/{ID}`.
+/// Body of `PATCH /documents/{id}/links/{link}`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = LinkChange)]
@@ -47,18 +53,57 @@ pub struct UpdateLinkRequest {
     role: String,
 }
 
-/// Query that identifies a link.
+/// The link path parameter.
 #[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct LinkQuery {
+#[into_params(parameter_in = Path)]
+pub struct LinkPath {
+    /// The link id.
     link: String,
 }
 
-/// The links to a document.
+/// A share link.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ShareLink)]
+pub struct LinkResponse {
+    /// The link id.
+    id: String,
+    /// The role that the link grants.
+    role: AccessRole,
+    /// The display name, if the link is for a single user.
+    name: Option<String>,
+    /// When the link was created.
+    created: Timestamp,
+    /// When the link expires, or `null` if it does not.
+    expires: Option<Timestamp>,
+    /// The member who created the link. The link never grants more access than that member has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    by_member: Option<String>,
+    /// The link that was used to create this one. A link never grants more access than its parent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    by_link: Option<String>,
+}
+
+impl From<ShareLink> for LinkResponse {
+    fn from(link: ShareLink) -> LinkResponse {
+        LinkResponse {
+            id: link.id,
+            role: link.role,
+            name: link.name,
+            created: Timestamp::from_seconds(link.created),
+            expires: link.expires.map(Timestamp::from_seconds),
+            by_member: link.by_member,
+            by_link: link.by_link,
+        }
+    }
+}
+
+type ShareLinkPage = Page<LinkResponse>;
+
+/// A page of the links to a document, oldest first.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LinkList {
-    links: Vec<ShareLink>,
+    #[serde(flatten)]
+    page: ShareLinkPage,
     /// True for a spreadsheet with hidden sheets, rows or columns, which all its readers can access.
     has_hidden: bool,
 }
@@ -67,7 +112,7 @@ pub struct LinkList {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CreateLinkResponse {
     #[serde(flatten)]
-    link: ShareLink,
+    link: LinkResponse,
     /// The document's URL path, including the token.
     address: String,
 }
@@ -77,20 +122,24 @@ pub struct CreateLinkResponse {
 /// # Errors
 ///
 /// Fails if permission is denied, or the cluster is unavailable.
-#[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
+#[utoipa::path(get, path = "/documents/{id}/links", tag = "sharing", operation_id = "list_links",
+    params(DocumentPath, PageQuery),
     responses((status = 200, description = "The list of share links.", body = LinkList)))]
-pub async fn list(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<LinkList>> {
-    authorize(&service, &claims, &id).await?;
+pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<LinkList>> {
+    require_links(&request.service)?;
+    let DocumentRequest { service, claims, id, .. } = request;
     let mut links = Vec::new();
     for link in service.auth.links.list(&id).await?.into_iter().filter(|link| !link.is_expired(now_secs())) {
         match service.auth.link_role(&id, &link.id).await {
             // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
             // An administrator must see the links to confirm access to a quarantined document.
-            Err(AccessDenied::Elsewhere) => links.push(link),
+            Err(AccessDenied::OutOfScope) => links.push(link),
             role => links.push(ShareLink { role: role?, ..link }),
         }
     }
+    let page = query.page().select_by_key("links", links, |link| (link.created, link.id.clone()))?;
+
     let is_sheet = service.options(&id).await.is_ok_and(|it| it.kind == DocumentKind::Sheet);
     let hides = async {
         let permit = service.text_exports.acquire(claims.holder()).await?;
@@ -102,7 +151,7 @@ pub async fn list(DocumentCaller(service, claims, id, _): DocumentCaller) -> Htt
     };
     // If in doubt, warn.
     let has_hidden = is_sheet && !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
-    Ok(Json(LinkList { links, has_hidden }))
+    Ok(Json(LinkList { page: page.map(LinkResponse::from), has_hidden }))
 }
 
 /// Creates a link. Returns 201 with the link and its URL, which contains the token.
@@ -110,30 +159,30 @@ pub async fn list(DocumentCaller(service, claims, id, _): DocumentCaller) -> Htt
 /// # Errors
 ///
 /// Fails if permission is denied, a field is malformed, or the link cannot be signed or stored.
-#[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
+#[utoipa::path(post, path = "/documents/{id}/links", tag = "sharing", operation_id = "create_link", params(DocumentPath),
     request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
-pub async fn make(
-    DocumentCaller(service, claims, id, _): DocumentCaller,
-    body: JsonBody<CreateLinkRequest>,
+pub async fn create(
+    Manager(mut request, _): Manager,
+    body: RequestBody,
 ) -> HttpResult<(StatusCode, Json<CreateLinkResponse>)> {
-    authorize(&service, &claims, &id).await?;
-    let Json(CreateLinkRequest { role, name, expires }) = body?;
+    require_links(&request.service)?;
+    let CreateLinkRequest { role, name, expires_in } = request.receive_json(body).await?;
+    let DocumentRequest { service, claims, id, .. } = request;
     let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
     name.as_deref().map_or(Ok(()), check_name)?;
     let created = now_secs();
     let expires =
-        expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
+        expires_in.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;
     let (link_id, by_member, sponsors, by_link, version) = Default::default();
     let link = ShareLink { id: link_id, role, name, created, expires, by_member, sponsors, by_link, version };
     let link = link.with_creator(&claims);
-    let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
+    let link = service.auth.links.add(&id, link).await?;
     let link = link.ok_or_else(|| {
-        HttpError::conflict(format!(
-            "a document can have at most {DOCUMENT_LINKS_MAX} links: revoke some first"
-        ))
+        let message = format!("a document can have at most {DOCUMENT_LINKS_MAX} links: revoke some first");
+        HttpError::new(ErrorCode::TooManyLinks { limit: DOCUMENT_LINKS_MAX }, message)
     })?;
     if let Err(AccessDenied::Token(_)) = service.auth.link_role(&id, &link.id).await {
         return Err(HttpError::conflict(
@@ -153,7 +202,10 @@ pub async fn make(
         ..Claims::unrestricted()
     });
     let token = token.ok_or_else(|| HttpError::unavailable("failed to sign the link"))?;
-    Ok((StatusCode::CREATED, Json(CreateLinkResponse { link, address: address::path(Some(&id), &token) })))
+    Ok((
+        StatusCode::CREATED,
+        Json(CreateLinkResponse { link: link.into(), address: address::path(Some(&id), &token) }),
+    ))
 }
 
 /// Changes a share link's role. The change applies to everyone with the link, including users who are
@@ -162,18 +214,24 @@ pub async fn make(
 /// # Errors
 ///
 /// Fails if permission is denied, the link does not exist, or the cluster is unavailable.
-#[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, LinkQuery),
-    request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = ShareLink)))]
+#[utoipa::path(patch, path = "/documents/{id}/links/{link}", tag = "sharing", operation_id = "update_link",
+    params(DocumentPath, LinkPath),
+    request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = LinkResponse)))]
 pub async fn change(
-    DocumentCaller(service, claims, id, query): DocumentCaller<LinkQuery>,
-    body: JsonBody<UpdateLinkRequest>,
-) -> HttpResult<Json<ShareLink>> {
-    authorize(&service, &claims, &id).await?;
-    let (LinkQuery { link }, Json(UpdateLinkRequest { role })) = (query, body?);
+    Manager(mut request, _): Manager,
+    path: PathParam<LinkPath>,
+    body: RequestBody,
+) -> HttpResult<Json<LinkResponse>> {
+    require_links(&request.service)?;
+    let Path(LinkPath { link }) = path?;
+    let body = request.receive_json(body).await?;
+    let DocumentRequest { service, claims, id, .. } = request;
+    let current = LinkResponse::from(service.auth.links.find(&id, &link).await?.ok_or_else(link_not_found)?);
+    let UpdateLinkRequest { role } = patch::parse(body, &current, &["role"], &["address"])?;
     let role = role.parse().map_err(HttpError::bad_request)?;
     let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(link_not_found)?;
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), describe(&changed)).await;
-    Ok(Json(changed))
+    Ok(Json(changed.into()))
 }
 
 /// Revokes a link and returns 204. Everyone using it is disconnected.
@@ -181,12 +239,13 @@ pub async fn change(
 /// # Errors
 ///
 /// Fails if permission is denied, the link does not exist, or the cluster is unavailable.
-#[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, LinkQuery),
+#[utoipa::path(delete, path = "/documents/{id}/links/{link}", tag = "sharing", operation_id = "revoke_link",
+    params(DocumentPath, LinkPath),
     responses((status = 204, description = "The link was revoked.")))]
-pub async fn revoke(
-    DocumentCaller(service, claims, id, LinkQuery { link }): DocumentCaller<LinkQuery>,
-) -> HttpResult<StatusCode> {
-    authorize(&service, &claims, &id).await?;
+pub async fn revoke(Manager(request, _): Manager, path: PathParam<LinkPath>) -> HttpResult<StatusCode> {
+    require_links(&request.service)?;
+    let Path(LinkPath { link }) = path?;
+    let DocumentRequest { service, claims, id, .. } = request;
     if !service.auth.revoke_link(&id, &link).await? {
         return Err(link_not_found());
     }
@@ -198,16 +257,18 @@ fn describe(ShareLink { id, name, role, .. }: &ShareLink) -> String {
     format!("link {id}{} ({role})", name.as_ref().map(|name| format!(" for {name}")).unwrap_or_default())
 }
 
-/// Checks that the caller can manage the document's links, and that links are enabled.
-async fn authorize(service: &Service, claims: &Claims, id: &DocumentId) -> HttpResult<()> {
-    service.auth.require_role(claims, id, AccessRole::Admin).await?;
+/// Checks that share links are enabled.
+fn require_links(service: &Service) -> HttpResult<()> {
     if service.auth.supports_links() {
         Ok(())
     } else {
-        Err(HttpError::conflict("share links require a secret: start the service with --secret-file"))
+        Err(HttpError::new(
+            ErrorCode::NotConfigured,
+            "share links require a secret: start the service with --secret-file",
+        ))
     }
 }
 
 fn link_not_found() -> HttpError {
-    HttpError::not_found("link not found: it may have been revoked")
+    HttpError::new(ErrorCode::NoShareLink, "link not found: it may have been revoked")
 }

@@ -5,11 +5,15 @@ use std::sync::atomic::Ordering;
 use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
+use rustidocs_document::api::Page;
 use rustidocs_document::users::member::{AuditAction, Budget, BudgetUsage, MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use shared::limits::{INVITATION_DAYS, PERSON_BYTES_MAX};
 use utoipa::{IntoParams, ToSchema};
 
+use crate::api::http::patch::{self, PatchBody};
+use crate::api::http::query::Paged;
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{MemberCredential, MemberError, Team};
@@ -17,6 +21,7 @@ use crate::auth::{AccessDenied, AccessRole, Claims, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::catalog::Meta;
+use crate::store::paging::PageQuery;
 
 /// The member path parameter.
 #[derive(Debug, IntoParams)]
@@ -26,12 +31,7 @@ pub struct MemberPath {
     pub id: String,
 }
 
-/// The members of the team.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct MemberList {
-    /// The members, sorted by name. Email addresses are only visible to administrators.
-    members: Vec<TeamMember>,
-}
+type TeamMemberPage = Page<TeamMember>;
 
 /// Body of `POST /members`.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -81,14 +81,14 @@ pub struct IssuedCredential {
     token: Option<String>,
 }
 
-/// Lists the team's users and API clients.
+/// Lists the team's users and API clients, sorted by name. Only administrators see others' email addresses.
 ///
 /// # Errors
 ///
 /// Fails if the caller is neither a member nor an administrator.
-#[utoipa::path(get, path = "/members", tag = "rights", operation_id = "list_members",
-    responses((status = 200, description = "The list of members.", body = MemberList)))]
-pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<MemberList>> {
+#[utoipa::path(get, path = "/members", tag = "team", operation_id = "list_members", params(PageQuery),
+    responses((status = 200, description = "The list of members.", body = TeamMemberPage)))]
+pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TeamMemberPage>> {
     require_member(&service, &claims)?;
     let told = |member: TeamMember| TeamMember {
         email: member
@@ -96,10 +96,10 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<MemberL
             .filter(|_| claims.role == AccessRole::Admin || claims.member() == Some(&member.id)),
         ..member
     };
-    let mut members: Vec<_> =
+    let members =
         service.auth.members.team().await?.accounts.into_values().map(|it| told(it.member)).collect();
-    members.sort_by_key(|member| member.name.to_lowercase());
-    Ok(Json(MemberList { members }))
+    let key = |member: &TeamMember| (member.name.to_lowercase(), member.id.clone());
+    Ok(Json(query.page().select_by_key("members", members, key)?))
 }
 
 /// Invites a user, or issues a token for an API client.
@@ -107,7 +107,7 @@ pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<MemberL
 /// # Errors
 ///
 /// Fails if the caller is not an administrator, a field is malformed, or the name or email address is in use.
-#[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
+#[utoipa::path(post, path = "/members", tag = "team", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
     Caller(service, claims, _): Caller,
@@ -141,7 +141,8 @@ pub async fn add(
 /// # Errors
 ///
 /// Fails if the user does not exist, or the caller is neither that user nor an administrator.
-#[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
+#[utoipa::path(post, path = "/members/{id}/invitations", tag = "team", operation_id = "create_invitation",
+    params(MemberPath),
     responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
     Caller(service, claims, _): Caller,
@@ -152,9 +153,10 @@ pub async fn invite(
     issue_credential(&service, &claims, |team| {
         let (pass, account) = (invitation(&service, team, &claims, Some(&id))?, team.account(&id)?);
         match account.member.state {
-            MemberState::Program => {
-                Err(MemberError::Conflict("an API client can have only one token".into()))
-            }
+            MemberState::Program => Err(MemberError::Conflict(
+                ErrorCode::Conflict,
+                "an API client can have only one token".into(),
+            )),
             _ => Ok(account.issue(pass)),
         }
     })
@@ -168,17 +170,22 @@ pub async fn invite(
 ///
 /// Fails if permission is denied, the member does not exist, the name is in use, or an administrator tried to
 /// change their own role or suspension.
-#[utoipa::path(patch, path = "/members/{id}", tag = "rights", operation_id = "change_member", params(MemberPath),
+#[utoipa::path(patch, path = "/members/{id}", tag = "team", operation_id = "update_member", params(MemberPath),
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
 pub async fn change(
     Caller(service, claims, _): Caller,
     id: PathParam,
-    body: JsonBody<MemberChange>,
+    body: JsonBody<PatchBody>,
 ) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    let Json(MemberChange { name, role, suspended, email, budget }) = body?;
+    let Json(body) = body?;
+    let current = service.auth.members.team().await?.account(&id)?.member.clone();
+    // An administrator's retry must complete an earlier request, even if the member has already changed.
+    let is_managing = claims.role == AccessRole::Admin && claims.member() != Some(&id);
+    let kept: &[&str] = if is_managing { &["role", "suspended", "budget"] } else { &[] };
+    let MemberChange { name, role, suspended, email, budget } = patch::parse(body, &current, kept, &[])?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() || suspended.is_some() {
         require_admin_not_self(&service, &claims, &id)?;
@@ -209,6 +216,7 @@ pub async fn change(
             session.is_some_and(|it| it.sponsors.is_empty()) && account.member.state == MemberState::Active;
         if email.is_some() && (!is_own || service.oidc.is_some()) {
             return Err(MemberError::Conflict(
+                ErrorCode::Conflict,
                 "only the member can change their address, and not with single sign-on or after an \
                  administrator has recovered the account"
                     .into(),
@@ -254,7 +262,7 @@ fn describe(old: &TeamMember, new: &TeamMember) -> String {
 ///
 /// Fails if the caller is not an administrator, the caller tries to remove their own account, or the member
 /// does not exist.
-#[utoipa::path(delete, path = "/members/{id}", tag = "rights", operation_id = "remove_member",
+#[utoipa::path(delete, path = "/members/{id}", tag = "team", operation_id = "remove_member",
     params(MemberPath, RemovalQuery),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
@@ -274,7 +282,10 @@ pub async fn remove(
         match new_owner.as_ref().map(|owner| team.account(owner)).transpose() {
             Ok(Some(owner)) => Ok(format!("{name} (new owner: {})", owner.member.name)),
             Ok(None) => Ok(name),
-            Err(_) => Err(MemberError::Conflict("the new owner must be another member".into())),
+            Err(_) => Err(MemberError::Conflict(
+                ErrorCode::InvalidOwner,
+                "the new owner must be another member".into(),
+            )),
         }
     };
     let detail = service.auth.members.update(remove).await?;
@@ -298,7 +309,8 @@ pub async fn remove(
 /// # Errors
 ///
 /// Fails if the caller is neither that member nor an administrator.
-#[utoipa::path(get, path = "/members/{id}/usage", tag = "rights", params(MemberPath),
+#[utoipa::path(get, path = "/members/{id}/usage", tag = "team", operation_id = "read_usage",
+    params(MemberPath),
     responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
 pub async fn usage(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<BudgetUsage>> {
     let Path(id) = id?;
@@ -349,10 +361,11 @@ async fn issue_credential(
 pub(super) fn require_member(service: &Service, claims: &Claims) -> HttpResult<()> {
     match (service.auth.can_view_team(claims), service.auth.supports_links()) {
         (true, _) => Ok(()),
-        (false, true) => Err(AccessDenied::Elsewhere.into()),
-        (false, false) => {
-            Err(HttpError::conflict("member accounts require a secret: start the service with --secret-file"))
-        }
+        (false, true) => Err(AccessDenied::OutOfScope.into()),
+        (false, false) => Err(HttpError::new(
+            ErrorCode::NotConfigured,
+            "member accounts require a secret: start the service with --secret-file",
+        )),
     }
 }
 
@@ -372,7 +385,8 @@ pub(super) fn require_admin_or_self(
 fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> HttpResult<()> {
     require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {
-        Err(HttpError::conflict(
+        Err(HttpError::new(
+            ErrorCode::OwnAccount,
             "you cannot perform this action on your own account: ask another administrator",
         ))
     } else {

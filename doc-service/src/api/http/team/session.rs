@@ -9,23 +9,27 @@ use axum::extract::{Path, Query, State};
 use axum::http::header::{CACHE_CONTROL, LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
+use rustidocs_document::api::{Page, Timestamp};
 use rustidocs_document::users::member::{AuditAction, MemberSession, TeamMember};
 use rustidocs_oidc::Transport;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde::{Deserialize, Serialize};
+use shared::error_code::ErrorCode;
 use shared::limits::{SESSION_DAYS, SIGN_IN_LINK_MINUTES};
 use utoipa::ToSchema;
 
 use super::members::{MemberPath, require_admin_or_self};
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
+use crate::api::http::query::Paged;
 use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult, JsonBody, PathParam, QueryParams};
 use crate::auth::members::{MemberError, Team};
 use crate::auth::sign_in::transport;
 use crate::auth::{Claims, PoolPermit, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
+use crate::store::paging::PageQuery;
 
 /// Cookie that signals to the web app that a session exists. Contains no secret.
 const MEMBER_COOKIE: &str = "rustidocs_member";
@@ -73,10 +77,13 @@ pub struct NewSession {
     token: Option<String>,
 }
 
-/// A member's sessions.
+type MemberSessionPage = Page<MemberSession>;
+
+/// A page of a member's sessions.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SessionList {
-    sessions: Vec<MemberSession>,
+    #[serde(flatten)]
+    page: MemberSessionPage,
     /// True if the member can sign in again without an invitation.
     can_sign_in: bool,
 }
@@ -92,7 +99,7 @@ pub struct OidcQuery {
 }
 
 /// Lists the available sign-in methods. Requires no token.
-#[utoipa::path(get, path = "/session", tag = "rights", operation_id = "sign_in_ways", security(()),
+#[utoipa::path(get, path = "/session", tag = "team", operation_id = "list_sign_in_methods", security(()),
     responses((status = 200, description = "The available sign-in methods.", body = SignInMethods)))]
 pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<SignInMethods> {
     Json(SignInMethods { oidc: service.oidc.is_some(), mail: service.mail.is_some() })
@@ -103,7 +110,8 @@ pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<Si
 /// # Errors
 ///
 /// Fails if no SMTP server is configured, or the cluster is unavailable.
-#[utoipa::path(post, path = "/session/link", tag = "rights", security(()), request_body = SignInLinkRequest,
+#[utoipa::path(post, path = "/session/link", tag = "team", operation_id = "send_sign_in_link",
+    security(()), request_body = SignInLinkRequest,
     responses((status = 204, description = "A link is being sent if the address belongs to a member.")))]
 pub async fn send_link(
     State(service): State<Arc<Service>>,
@@ -112,10 +120,13 @@ pub async fn send_link(
     body: JsonBody<SignInLinkRequest>,
 ) -> HttpResult<StatusCode> {
     if service.mail.is_none() {
-        return Err(HttpError::conflict("this service cannot send email: start it with --smtp"));
+        return Err(HttpError::new(
+            ErrorCode::NotConfigured,
+            "this service cannot send email: start it with --smtp",
+        ));
     }
     let email = body?.email.trim().to_ascii_lowercase();
-    let permit = sign_in_permit(&service, &from).await.map_err(HttpError::unavailable)?;
+    let permit = sign_in_permit(&service, &from).await.map_err(|why| HttpError::new(ErrorCode::Busy, why))?;
     // The response time must not reveal whether the address is known, either.
     task::spawn(async move {
         let issue = |team: &mut Team| {
@@ -147,7 +158,8 @@ async fn sign_in_permit(service: &Service, from: &str) -> Result<PoolPermit, &'s
 /// # Errors
 ///
 /// Fails if the invitation is invalid or already used.
-#[utoipa::path(post, path = "/session", tag = "rights", security(()), request_body = SignIn,
+#[utoipa::path(post, path = "/session", tag = "team", operation_id = "sign_in",
+    security(()), request_body = SignIn,
     responses((status = 201, description = "Signed in successfully.", body = NewSession)))]
 pub async fn sign_in(
     State(service): State<Arc<Service>>,
@@ -167,8 +179,8 @@ pub async fn sign_in(
 /// # Errors
 ///
 /// Fails if the token is not a session token, or has already expired. The cookie is removed regardless.
-#[utoipa::path(delete, path = "/session", tag = "rights",
-responses((status = 204, description = "Signed out successfully.")))]
+#[utoipa::path(delete, path = "/session", tag = "team", operation_id = "sign_out",
+    responses((status = 204, description = "Signed out successfully.")))]
 pub async fn sign_out(
     State(service): State<Arc<Service>>,
     caller: Result<Caller, HttpError>,
@@ -191,9 +203,13 @@ pub async fn sign_out(
 /// # Errors
 ///
 /// Fails if the member does not exist, or the caller is neither that member nor an administrator.
-#[utoipa::path(get, path = "/members/{id}/sessions", tag = "rights", operation_id = "list_sessions", params(MemberPath),
+#[utoipa::path(get, path = "/members/{id}/sessions", tag = "team", operation_id = "list_sessions",
+    params(MemberPath, PageQuery),
     responses((status = 200, description = "The list of sessions.", body = SessionList)))]
-pub async fn list(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<SessionList>> {
+pub async fn list(
+    Caller(service, claims, query): Caller<Paged>,
+    id: PathParam,
+) -> HttpResult<Json<SessionList>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     let account = service.auth.members.team().await?.account(&id)?.clone();
@@ -204,12 +220,12 @@ pub async fn list(Caller(service, claims, _): Caller, id: PathParam) -> HttpResu
                 current: claims.pass.as_ref() == Some(&id),
                 id,
                 from: it.from,
-                expires: it.expires?,
+                expires: Timestamp::from_seconds(it.expires?),
             })
         });
-    let mut sessions: Vec<_> = sessions.collect();
-    sessions.sort_by_key(|session| Reverse(session.expires));
-    Ok(Json(SessionList { sessions, can_sign_in }))
+    let key = |session: &MemberSession| (Reverse(session.expires), session.id.clone());
+    let page = query.page().select_by_key("sessions", sessions.collect(), key)?;
+    Ok(Json(SessionList { page, can_sign_in }))
 }
 
 /// Ends one of a member's sessions, including its open connections. Succeeds if it has already ended.
@@ -217,7 +233,7 @@ pub async fn list(Caller(service, claims, _): Caller, id: PathParam) -> HttpResu
 /// # Errors
 ///
 /// Fails if the member does not exist, or the caller is neither that member nor an administrator.
-#[utoipa::path(delete, path = "/members/{id}/sessions/{session}", tag = "rights", operation_id = "end_session",
+#[utoipa::path(delete, path = "/members/{id}/sessions/{session}", tag = "team", operation_id = "end_session",
     params(MemberPath, ("session" = String, Path, description = "The session id.")),
     responses((status = 204, description = "The session has ended.")))]
 pub async fn end(
@@ -252,7 +268,8 @@ pub async fn oidc(
     query: QueryParams<OidcQuery>,
 ) -> Response {
     let Some(settings) = &service.oidc else {
-        return HttpError::not_found("no identity provider is configured").into_response();
+        return HttpError::new(ErrorCode::NoIdentityProvider, "no identity provider is configured")
+            .into_response();
     };
     let root = substitute_urls("{HTTP}", &headers, service.is_encrypted);
     let (provider, redirect) = (&settings.provider, format!("{root}/oidc"));
@@ -320,10 +337,11 @@ fn session_cookies(
     ])
 }
 
-/// Sets a cookie without a path, so the browser scopes it to the request's directory. That directory is the
-/// service root, even behind a proxy.
+/// Sets a cookie for all URLs of the service, but not for other apps that a proxy serves on the same host.
 fn set_cookie(root: &str, name: &str, value: &str, age_s: u64) -> (HeaderName, String) {
     let hidden = if name == MEMBER_COOKIE { "" } else { "; HttpOnly" };
     let secure = if root.starts_with("https") { "; Secure" } else { "" };
-    (SET_COOKIE, format!("{name}={value}; Max-Age={age_s}; SameSite=Lax{hidden}{secure}"))
+    // A semicolon in the proxy's prefix would start another attribute.
+    let path = url::Url::parse(root).map_or_else(|_| "/".to_owned(), |root| root.path().replace(';', "%3B"));
+    (SET_COOKIE, format!("{name}={value}; Max-Age={age_s}; Path={path}; SameSite=Lax{hidden}{secure}"))
 }

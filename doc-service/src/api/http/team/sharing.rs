@@ -1,37 +1,38 @@
-//! `/sharing/{ID}`, `/folders` and `/quarantine`: which members can access documents and folders.
+//! `/documents/{id}/sharing`, `/folders` and `/quarantine`: which members can access documents and folders.
 
 use axum::Json;
 use axum::http::StatusCode;
+use rustidocs_document::api::Page;
 use rustidocs_document::catalog::SharedFolder;
 use rustidocs_document::users::member::{AuditAction, InboxKind};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use shared::error_code::ErrorCode;
 use shared::limits::DOCUMENT_PEOPLE_MAX;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use utoipa::{IntoParams, ToSchema};
 
 use super::members::require_member;
 use crate::api::http::documents::DocumentPath;
-use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
+use crate::api::http::documents::request::Manager;
+use crate::api::http::query::Paged;
+use crate::api::http::{Caller, GlobalAdmin, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::ListScope;
 use crate::auth::members::Team;
 use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::service::{Event, Service};
 use crate::store::catalog::{Meta, Sharing, normalize_folder};
+use crate::store::paging::PageQuery;
 
 /// The folder path parameter.
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct FolderPath {
-    /// The folder, such as `Projects/2026`.
+    /// The folder, such as `Projects/2026`. Encode slashes as `%2F`.
     #[param(example = "Projects")]
     pub path: String,
 }
 
-/// The shared folders that the caller has access to.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct FolderList {
-    folders: Vec<SharedFolder>,
-}
+type SharedFolderPage = Page<SharedFolder>;
 
 /// Body of `PATCH /folders/{PATH}`.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -49,13 +50,12 @@ pub struct FolderChange {
 ///
 /// Fails if the caller does not have permission to share the document, or the request names a user who is not
 /// a member.
-#[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
+#[utoipa::path(put, path = "/documents/{id}/sharing", tag = "sharing", operation_id = "share_document",
+    params(DocumentPath), request_body = Sharing,
     responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
-pub async fn share(
-    DocumentCaller(service, claims, id, _): DocumentCaller,
-    body: JsonBody<Sharing>,
-) -> HttpResult<Json<Meta>> {
-    share_document(&service, &claims, &id, |_| Ok(body?.0)).await.map(Json)
+pub async fn share(Manager(request, _): Manager, body: JsonBody<Sharing>) -> HttpResult<Json<Meta>> {
+    // This checks the role again, now that the body has arrived.
+    share_document(&request.service, &request.claims, &request.id, |_| Ok(body?.0)).await.map(Json)
 }
 
 /// Replaces a document's sharing settings with the result of `change`, if the caller can share it.
@@ -81,7 +81,10 @@ pub(super) async fn share_document(
     let detail = validate(&team, &old.title, &mut sharing, !has_new_owner)?;
     let is_editor = |id| team.accounts.get(id).is_some_and(|it| it.member.role >= AccessRole::Write);
     if has_new_owner && !is_editor(&sharing.owner) {
-        return Err(HttpError::conflict("only an editor or an administrator can own a document"));
+        return Err(HttpError::new(
+            ErrorCode::InvalidOwner,
+            "only an editor or an administrator can own a document",
+        ));
     }
     // A member must not be able to spend another's budget by giving them a document.
     let charged_to = match (has_new_owner, claims.member() == Some(&old.sharing.owner)) {
@@ -103,10 +106,9 @@ pub(super) async fn share_document(
 /// # Errors
 ///
 /// Fails if the caller is not a global administrator, or the cluster is unavailable.
-#[utoipa::path(delete, path = "/quarantine", tag = "rights", operation_id = "release_quarantine",
+#[utoipa::path(delete, path = "/quarantine", tag = "sharing", operation_id = "release_quarantine",
     responses((status = 204, description = "No document is quarantined any more.")))]
-pub async fn release_all(Caller(service, claims, _): Caller) -> HttpResult<StatusCode> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
+pub async fn release_all(GlobalAdmin(service, claims, _): GlobalAdmin) -> HttpResult<StatusCode> {
     service.release_quarantine().await?;
     service.auth.audit.record(&claims, AuditAction::Shared, None, "all quarantined documents").await;
     Ok(StatusCode::NO_CONTENT)
@@ -118,18 +120,19 @@ pub async fn release_all(Caller(service, claims, _): Caller) -> HttpResult<Statu
 /// # Errors
 ///
 /// Fails if the caller has no access to the document list, or the cluster is unavailable.
-#[utoipa::path(get, path = "/folders", tag = "rights", operation_id = "list_folders",
-    responses((status = 200, description = "The list of shared folders.", body = FolderList)))]
-pub async fn list_folders(Caller(service, claims, _): Caller) -> HttpResult<Json<FolderList>> {
+#[utoipa::path(get, path = "/folders", tag = "sharing", operation_id = "list_folders", params(PageQuery),
+    responses((status = 200, description = "The list of shared folders.", body = SharedFolderPage)))]
+pub async fn list_folders(
+    Caller(service, claims, query): Caller<Paged>,
+) -> HttpResult<Json<SharedFolderPage>> {
     require_default_workspace(&service, &claims).await?;
     let all = service.auth.members.team().await?.folders;
     let visible = all.0.iter().filter_map(|(id, folder)| {
         let (role, path) = (all.role(&claims, &folder.path)?, folder.path.clone());
         Some(SharedFolder { id: id.clone(), path, sharing: folder.sharing.clone(), role })
     });
-    let mut folders: Vec<_> = visible.collect();
-    folders.sort_by(|one, other| one.path.cmp(&other.path));
-    Ok(Json(FolderList { folders }))
+    let key = |folder: &SharedFolder| (folder.path.clone(), folder.id.clone());
+    Ok(Json(query.page().select_by_key("folders", visible.collect(), key)?))
 }
 
 /// Shares a folder. Its documents and subfolders inherit these settings in addition to their own.
@@ -138,7 +141,8 @@ pub async fn list_folders(Caller(service, claims, _): Caller) -> HttpResult<Json
 ///
 /// Fails if permission is denied, other members use the folder's name, or the request names a user who is not
 /// a member.
-#[utoipa::path(put, path = "/folders/{path}", tag = "rights", params(FolderPath), request_body = Sharing,
+#[utoipa::path(put, path = "/folders/{path}", tag = "sharing", operation_id = "share_folder",
+    params(FolderPath), request_body = Sharing,
     responses((status = 204, description = "The sharing settings were updated.")))]
 pub async fn share_folder(
     Caller(service, claims, _): Caller,
@@ -161,7 +165,8 @@ pub async fn share_folder(
 /// # Errors
 ///
 /// Fails if permission is denied, or another shared folder has the new name.
-#[utoipa::path(patch, path = "/folders/{path}", tag = "documents", params(FolderPath), request_body = FolderChange,
+#[utoipa::path(patch, path = "/folders/{path}", tag = "documents", operation_id = "rename_folder",
+    params(FolderPath), request_body = FolderChange,
     responses((status = 204, description = "The folder was renamed.")))]
 pub async fn rename_folder(
     Caller(service, claims, _): Caller,
@@ -181,7 +186,8 @@ pub async fn rename_folder(
 /// # Errors
 ///
 /// Fails if the caller cannot manage the folder.
-#[utoipa::path(delete, path = "/folders/{path}", tag = "rights", params(FolderPath),
+#[utoipa::path(delete, path = "/folders/{path}", tag = "sharing", operation_id = "unshare_folder",
+    params(FolderPath),
     responses((status = 204, description = "The folder is no longer shared.")))]
 pub async fn unshare_folder(Caller(service, claims, _): Caller, path: PathParam) -> HttpResult<StatusCode> {
     require_member(&service, &claims)?;
@@ -194,7 +200,7 @@ pub async fn unshare_folder(Caller(service, claims, _): Caller, path: PathParam)
 async fn require_default_workspace(service: &Service, claims: &Claims) -> HttpResult<()> {
     match service.auth.list_scope(claims, Some(DEFAULT_WORKSPACE.to_owned())).await? {
         ListScope::Workspace(_) => Ok(()),
-        ListScope::Document(_) => Err(AccessDenied::Elsewhere.into()),
+        ListScope::Document(_) => Err(AccessDenied::OutOfScope.into()),
     }
 }
 

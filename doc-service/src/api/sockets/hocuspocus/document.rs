@@ -10,6 +10,7 @@ use axum::extract::ws::Message;
 use bytes::Bytes;
 use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_runtime::time::{Duration, Instant, sleep};
+use shared::error_code::ErrorCode;
 use shared::limits::{LONG_MESSAGE_BYTES_MIN, STATELESS_BYTES_MAX};
 use shared::names::InvalidDocumentId;
 use shared::protocol::{self, StateVector};
@@ -133,7 +134,7 @@ impl Document {
                     Some((message, _handling)) = self.from_client.recv() => {
                         bytes += message.len() + size_of::<Bytes>();
                         if bytes > WAITING_BYTES_MAX {
-                            let reason = CloseReason::ClusterAway("failed to open a document".into());
+                            let reason = CloseReason::ClusterUnavailable("failed to open a document".into());
                             let _ = self.to_socket.send(SocketMessage::Close(reason)).await;
                         } else {
                             // A slice would pin the whole socket read buffer.
@@ -320,7 +321,9 @@ async fn authorize(
     token: &str,
 ) -> Result<(Authorization, QuotaPermit), CloseReason> {
     let name = key.split('\0').next().unwrap_or_default();
-    let id = name.parse().map_err(|bad: InvalidDocumentId| CloseReason::BadAddress(bad.to_string()))?;
+    let id = name
+        .parse()
+        .map_err(|bad: InvalidDocumentId| CloseReason::BadAddress(ErrorCode::Invalid, bad.to_string()))?;
     let authorization = socket::authorize(service, incoming, Some(token), id).await?;
     let permit = service.auth.quotas.acquire(authorization.claims(), None)?;
     Ok((authorization, permit))

@@ -18,6 +18,7 @@ use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::time::{Instant, sleep};
 use rustidocs_runtime::{rng, task};
+use shared::error_code::ErrorCode;
 use shared::limits::{
     DOCUMENT_ID_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STATELESS_BURST_MAX,
     STATELESS_PER_SECOND_MAX, STRANGER_DOCUMENTS_MAX,
@@ -166,7 +167,12 @@ impl Client {
                 Output::Send(message) => Message::Binary(message::frame("", &message)),
                 Output::Ping => Message::Ping(Bytes::new()),
                 Output::Close(reason) if is_used => return Err(reason),
-                _ => return Err(CloseReason::BadAddress("no document is open on this connection".into())),
+                _ => {
+                    return Err(CloseReason::BadAddress(
+                        ErrorCode::Invalid,
+                        "no document is open on this connection".into(),
+                    ));
+                }
             };
             // If the writer task has exited, the client has disconnected.
             let _ = self.to_socket.send(SocketMessage::Frames(vec![frame])).await;
@@ -176,10 +182,10 @@ impl Client {
 
     /// Routes a message to its document's task and waits until it is handled.
     async fn dispatch(&mut self, frame: &Bytes) -> Result<(), CloseReason> {
-        let (key, message) =
-            message::split(frame).map_err(|bad| CloseReason::Refused(format!("malformed message: {bad}")))?;
+        let (key, message) = message::split(frame)
+            .map_err(|bad| CloseReason::Rejected(format!("malformed message: {bad}")))?;
         if key.len() > KEY_BYTES_MAX {
-            return Err(CloseReason::Refused("the document name is too long".into()));
+            return Err(CloseReason::Rejected("the document name is too long".into()));
         }
         if message.starts_with(message::CLOSED) {
             self.documents.remove(key);

@@ -5,7 +5,7 @@ use rustidocs_calc::view::print::PrintedPage;
 use rustidocs_document::users::Author;
 use rustidocs_editor::outcome::ClipboardContent;
 use rustidocs_editor::reference::SheetScope;
-use rustidocs_editor::{Command, CommandNotice, CommandOutcome, Operation, RangeRef, TableOperation};
+use rustidocs_editor::{Command, CommandNotice, CommandOutcome, Gesture, Operation, RangeRef};
 use rustidocs_sheet::SheetEdit;
 use rustidocs_sheet::document::changes::PARTIAL;
 use shared::limits::{DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
@@ -37,13 +37,13 @@ impl SheetSession {
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
         // The web client shows the typed text until it receives a cell update, so send one even if nothing
         // changed.
-        if let Operation::Type { at, .. } = &command.operation
+        if let Operation::Type { cell, .. } = &command.operation
             && *client.sheet == *command.sheet
-            && let Ok(at) = SheetScope::new(self.document.workbook(), &command.sheet)?.cell(at)
+            && let Ok(at) = SheetScope::new(self.document.workbook(), &command.sheet)?.cell(cell)
         {
             client.invalidate_cell(at);
         }
-        let is_restoring = matches!(command.operation, Operation::Table(TableOperation::Restore(_)));
+        let is_restoring = matches!(command.operation, Operation::Gesture(Gesture::RestoreFilter(_)));
         let outcome =
             match rustidocs_editor::apply(&mut self.document, &self.values, &mut client.user, command) {
                 // Ignore errors from an automatic restore: the user did not request it, and the table may
@@ -92,17 +92,19 @@ impl SheetSession {
     /// Rejects an operation that might exceed the document size limit.
     fn check_capacity(&mut self, operation: &Operation) -> Result<(), RequestError> {
         let bytes = match operation {
-            Operation::Undo | Operation::Redo => return Ok(()),
+            Operation::Gesture(Gesture::Undo | Gesture::Redo) => return Ok(()),
             other if !other.is_edit() => return Ok(()),
             Operation::Paste { range: RangeRef::Corners([one, other]), text, .. } if one == other => {
                 COMMAND_BYTES_MAX + 4 * text.len()
             }
             Operation::Paste { .. }
-            | Operation::DuplicateSheet
+            | Operation::DuplicateSheet { .. }
             | Operation::PaintFormat { .. }
-            | Operation::Fill { .. }
+            | Operation::Autofill { .. }
             | Operation::Replace { .. }
-            | Operation::Table(TableOperation::Autofill { .. }) => LONG_MESSAGE_BYTES_MAX,
+            | Operation::Gesture(Gesture::Fill { .. } | Gesture::AutofillDown { .. }) => {
+                LONG_MESSAGE_BYTES_MAX
+            }
             _ => COMMAND_BYTES_MAX,
         };
         if self.bytes + bytes > DOCUMENT_BYTES_MAX {

@@ -253,7 +253,7 @@ impl SheetSession {
         let workbook = self.document.workbook();
         self.evaluator
             .as_mut()
-            .filter(|_| depends_on_current_time(workbook))
+            .filter(|_| mentions_function(workbook, &["NOW", "TODAY"]))
             .map(|it| it.load(workbook))
             .is_some()
     }
@@ -338,7 +338,8 @@ impl SheetSession {
             client.mark_saved_through(self.saved);
         }
         if let Err(why) = outcome {
-            self.broken |= matches!(why, RequestError::Refused(CommandRejection::Edit(EditError::Broken(_))));
+            self.broken |=
+                matches!(why, RequestError::Rejected(CommandRejection::Edit(EditError::Broken(_))));
             client.reject(n, &why);
         }
     }
@@ -478,14 +479,14 @@ impl SheetSession {
     }
 }
 
-/// Returns whether any formula may depend on the current time.
-fn depends_on_current_time(workbook: &Workbook) -> bool {
-    let is_timed = |formula: &str| {
+/// Returns true if any formula contains one of these uppercase names, even as part of another word.
+pub(in crate::replica) fn mentions_function(workbook: &Workbook, names: &[&str]) -> bool {
+    let mentions = |formula: &str| {
         let formula = formula.to_ascii_uppercase();
-        formula.contains("NOW") || formula.contains("TODAY")
+        names.iter().any(|name| formula.contains(name))
     };
-    workbook.sheets().iter().flat_map(|sheet| sheet.formulas()).any(|(_, formula)| is_timed(formula))
-        || workbook.stored_names().any(|(_, formula)| is_timed(formula))
+    workbook.sheets().iter().flat_map(|sheet| sheet.formulas()).any(|(_, formula)| mentions(formula))
+        || workbook.stored_names().any(|(_, formula)| mentions(formula))
 }
 
 fn role(permissions: Permissions) -> AccessRole {
@@ -503,14 +504,14 @@ mod tests {
 
     #[test]
     fn only_time_dependent_workbooks_are_periodically_recalculated() {
-        for (formula, is_timed) in [("=today()+1", true), ("=1+1", false)] {
+        for (formula, mentions) in [("=today()+1", true), ("=1+1", false)] {
             let mut document = SheetDocument::new(7).unwrap();
             document.enter_input("s0", Position::default(), formula).unwrap();
             let (mut session, now) = (SheetSession::new(document, 0, Arc::default()), Instant::now());
             session.start_evaluator();
             let refreshed = [0, 59, 60, 61].map(|age| session.refresh_clock(now + Duration::from_secs(age)));
-            assert_eq!(refreshed, [false, false, is_timed, false], "{formula}");
-            assert_eq!(session.generation(), 1 + u64::from(is_timed));
+            assert_eq!(refreshed, [false, false, mentions, false], "{formula}");
+            assert_eq!(session.generation(), 1 + u64::from(mentions));
         }
     }
 

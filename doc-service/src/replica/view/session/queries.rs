@@ -143,7 +143,6 @@ fn table_query(
             };
             news.longest = Some(cols.take(FITTED_COLS_MAX).map(longest).collect());
         }
-        TableQuery::Other => {}
     }
     Ok(())
 }

@@ -12,7 +12,7 @@ use crate::support::yjs::Yjs;
 
 /// Returns a token's role in a document, or the rejection message.
 fn role(service: &Service, token: &str, document: &str) -> String {
-    let answer = send_request(service, token, "GET", &format!("/access?document={document}"), None);
+    let answer = send_request(service, token, "GET", &format!("/documents/{document}/access"), None);
     if answer.status == 200 { answer.json()["role"].as_str().unwrap().to_owned() } else { answer.error() }
 }
 
@@ -28,7 +28,9 @@ fn token_scope_covers_documents_prefixes_and_subdocuments() {
     let create = |token: &str, body| send_request(service, token, "POST", "/documents", Some(body)).status;
     assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes", "workspace": "team" })), 201);
     assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes/subdocuments/7" })), 201);
-    let link = send_request(service, &admin, "POST", "/links/notes", Some(json!({ "role": "write" }))).json();
+    let link =
+        send_request(service, &admin, "POST", "/documents/notes/links", Some(json!({ "role": "write" })))
+            .json();
     let (_, link) = link["address"].as_str().unwrap().split_once('#').unwrap();
     let list = token(json!({ "documents": ["notes", "project/*"], "role": "write" }));
     let one = token(json!({ "document": "notes", "role": "write" }));

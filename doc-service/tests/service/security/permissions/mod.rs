@@ -90,12 +90,16 @@ async fn link_works_on_all_instances_until_revoked() {
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
     let make = |role: &str| {
-        let link = ask("POST", "/links/notes", Some(json!({ "role": role, "name": "Ben", "expires": "7d" })));
+        let link = ask(
+            "POST",
+            "/documents/notes/links",
+            Some(json!({ "role": role, "name": "Ben", "expires_in": "7d" })),
+        );
         assert_eq!(link.status, 201, "{link:?}");
         link.json()
     };
     let (writes, reads) = (make("write"), make("read"));
-    assert_eq!(ask("GET", "/links/notes", None).json()["links"].as_array().unwrap().len(), 2);
+    assert_eq!(ask("GET", "/documents/notes/links", None).json()["data"].as_array().unwrap().len(), 2);
 
     let mut ben = Ws::join(&second.address(), &format!("{}&access=1", link_socket_path(&writes))).await;
     let mut cleo = Ws::join(&second.address(), &link_socket_path(&reads)).await;
@@ -108,7 +112,7 @@ async fn link_works_on_all_instances_until_revoked() {
     cleo.sync().await;
 
     // The writer becomes a commenter, who cannot edit but can keep reading.
-    let change = |link: &Value| format!("/links/notes?link={}", link["id"].as_str().unwrap());
+    let change = |link: &Value| format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &change(&writes), Some(json!({ "role": "comment" }))).json()["role"], "comment");
     // The other service is notified shortly after.
     while !matches!(Message::decode(&ben.receive().await.unwrap()), Ok(Message::Access(_))) {}
@@ -120,7 +124,7 @@ async fn link_works_on_all_instances_until_revoked() {
     let closed = ben.wait_closed().await;
     assert_eq!(
         (closed.code, closed.reason.as_str()),
-        (4403, "you do not have permission to edit this document")
+        (4403, "read_only: you do not have permission to edit this document")
     );
 
     // Revocation applies on the other service too.
@@ -134,7 +138,7 @@ async fn link_works_on_all_instances_until_revoked() {
         "revocation should not wait for the periodic check"
     );
     assert_eq!(Ws::connect(&stage.address(), &link_socket_path(&reads)).await.wait_closed().await.code, 4401);
-    assert_eq!(ask("GET", "/documents/notes?format=text", None).body, "ello there");
+    assert_eq!(ask("GET", "/documents/notes/content?as=text", None).body, "ello there");
 }
 
 #[tokio::test]
@@ -143,7 +147,7 @@ async fn client_can_subscribe_to_role_changes() {
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
-    let link = ask("POST", "/links/notes", Some(json!({ "role": "write", "name": "Ben" }))).json();
+    let link = ask("POST", "/documents/notes/links", Some(json!({ "role": "write", "name": "Ben" }))).json();
     let mut ben = Ws::connect(&stage.address(), &format!("{}&access=1", link_socket_path(&link))).await;
     let told = |message: &[u8]| match Message::decode(message) {
         Ok(Message::Access(json)) => Access::from_json(json),
@@ -151,7 +155,7 @@ async fn client_can_subscribe_to_role_changes() {
     };
     let access = told(&ben.receive().await.unwrap()).expect("the access message should come first");
     assert_eq!((access.role, access.name.as_deref(), access.links), (AccessRole::Write, Some("Ben"), false));
-    let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());
+    let path = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &path, Some(json!({ "role": "read" }))).status, 200);
     let changed = loop {
         if let Some(access) = told(&ben.receive().await.unwrap()) {
@@ -189,7 +193,7 @@ fn users_see_only_their_own_documents_and_roles() {
     }
     let listed = |token: &str| -> Vec<String> {
         let answer = ask(token, "GET", "/documents", None).json();
-        let documents = answer["documents"].as_array().unwrap().iter();
+        let documents = answer["data"].as_array().unwrap().iter();
         documents.map(|document| document["id"].as_str().unwrap().to_owned()).collect()
     };
     let end = seconds_from_now(3_600);
@@ -201,18 +205,18 @@ fn users_see_only_their_own_documents_and_roles() {
     for (token, role, may_create) in [(&plan, "read", false), (&team, "write", true)] {
         let found = ask(token, "GET", "/documents?search=PL%C3%81", None).json();
         assert_eq!((&found["role"], &found["may_create"]), (&json!(role), &json!(may_create)));
-        assert_eq!((&found["documents"][0]["id"], &found["documents"][1]), (&json!("plan"), &json!(null)));
+        assert_eq!((&found["data"][0]["id"], &found["data"][1]), (&json!("plan"), &json!(null)));
     }
     let made = ask(&team, "POST", "/documents", Some(json!({ "kind": "text", "title": "New" })));
     assert_eq!(made.json()["workspace"], "team");
 
-    let access = |token: &str, query: &str| ask(token, "GET", &format!("/access{query}"), None).json();
+    let access = |token: &str, document: &str| ask(token, "GET", &format!("{document}/access"), None).json();
     assert_eq!(
-        access(&plan, "?document=plan"),
-        json!({ "role": "read", "name": "Ana", "expires": end, "links": false })
+        access(&plan, "/documents/plan"),
+        json!({ "role": "read", "name": "Ana", "expires": rustidocs_document::api::Timestamp::from_seconds(end.cast_unsigned()), "links": false })
     );
     assert_eq!(access(&team, ""), json!({ "role": "write", "name": null, "expires": null, "links": false }));
-    assert_eq!(access(&admin, "?document=plan")["links"], json!(true));
+    assert_eq!(access(&admin, "/documents/plan")["links"], json!(true));
     assert_eq!(ask("", "GET", "/healthz", None).status, 200, "health checks should not require a token");
     assert!(ask(&admin, "GET", "/metrics", None).body.contains("rustidocs_rooms"));
 
@@ -281,7 +285,7 @@ async fn open_spreadsheets_are_limited_per_user() {
             continue;
         }
         let closed = browser.wait_closed().await;
-        let words = "too many open spreadsheets using your link or token, try again later";
+        let words = "at_capacity: too many open spreadsheets using your link or token, try again later";
         assert_eq!((closed.code, closed.reason.as_str()), (1013, words));
     }
     // The spreadsheets stay open for a while, so they still count toward the limit.
@@ -302,8 +306,8 @@ async fn permissions_apply_to_spreadsheets_in_the_web_app() {
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "sheet", "id": "budget" }))).status, 201);
     assert_eq!(Browser::connect(&address, "budget").await.wait_closed().await.code, 4401);
 
-    let link = ask("POST", "/links/budget", Some(json!({ "role": "write", "name": "Ben" }))).json();
-    let link_path = format!("/links/budget?link={}", link["id"].as_str().unwrap());
+    let link = ask("POST", "/documents/budget/links", Some(json!({ "role": "write", "name": "Ben" }))).json();
+    let link_path = format!("/documents/budget/links/{}", link["id"].as_str().unwrap());
     let mut ana = Browser::open(&address, &format!("budget?token={admin}"), "Ana").await;
     let mut ben = Browser::open(&address, &link_socket_path(&link).replace("saved=1&", ""), "The boss").await;
     ben.type_into("A1", "1").await;

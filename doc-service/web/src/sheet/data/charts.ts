@@ -3,6 +3,7 @@
 
 import { CHART_PIXELS_MAX, CHART_PIXELS_MIN } from '../../generated/constants'
 import { messages } from '../../messages'
+import { errorMessage } from '../../messages/errors'
 import { openDialog } from '../../ui/dialog'
 import { h, setAttribute, setText } from '../../ui/dom'
 import { type MenuItem, menuButton, openMenu } from '../../ui/menu'
@@ -197,7 +198,7 @@ export class Charts {
     element.classList.toggle('is-bare', isBare(kind))
     setAttribute(element, 'aria-label', isBare(kind) ? `${name} ${caption}` : messages.chart.described(caption, name, series))
     if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
-    const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
+    const reason = chart.problem === undefined ? '' : errorMessage({ code: chart.problem, detail: chart.problem })
     setText(problem, [chart.title, reason].filter(Boolean).join(': '))
     problem.hidden = reason === ''
     picture.hidden = reason !== ''
@@ -237,7 +238,7 @@ export class Charts {
     if (drawn === undefined) return
     const { rows, cols } = this.model
     const at: CellPosition = [Math.min(Math.max(0, to[0]), rows.count - 1), Math.min(Math.max(0, to[1]), cols.count - 1)]
-    if (String(at) !== String(drawn.chart.at)) this.change(id, { at: this.model.name(at) })
+    if (String(at) !== String(drawn.chart.at)) this.change(id, { cell: this.model.name(at) })
     drawn.chart = { ...drawn.chart, at, offset: String(at) === String(drawn.chart.at) ? drawn.chart.offset : [0, 0] }
     this.place()
   }

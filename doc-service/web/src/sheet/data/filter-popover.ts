@@ -101,7 +101,7 @@ export function openFilter(
         // The search must also find the values that are not listed.
         if (searched !== '' && more && isAllChecked()) return { contains: searched }
         // Values added later are shown, unless the user searched or started with nothing selected.
-        if (searched !== '' || !all.checked) return { values: valuesWith(true) }
+        if (searched !== '' || !all.checked) return { only: valuesWith(true) }
         return isAllChecked() ? null : { except: valuesWith(false) }
     }
   }

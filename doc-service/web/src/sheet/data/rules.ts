@@ -5,11 +5,11 @@ import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import { rangeName } from '../names'
-import type { RuleView, Style, Test } from '../protocol'
+import type { CellStyle, RuleView, Test } from '../protocol'
 import { PALETTE, swatch } from '../tools/formatting'
 
 interface Handlers {
-  add: (test: Test, values: string[], style: Style) => void
+  add: (test: Test, operands: string[], style: CellStyle) => void
   remove: (rule: string) => void
 }
 
@@ -85,8 +85,8 @@ export function openRules(cells: string, rules: RuleView[], on: Handlers): void 
   const run = async (): Promise<void> => {
     const texts = needed().map(input => input.value.trim())
     if (texts.includes('')) throw new Error(conditions.missing)
-    const [, c, g] = PALETTE[shades.findIndex(label => label.querySelector('input')!.checked)] ?? PALETTE[0]!
-    on.add(TESTS[test.selectedIndex]![0], texts, { c, g })
+    const [, color, fill] = PALETTE[shades.findIndex(label => label.querySelector('input')!.checked)] ?? PALETTE[0]!
+    on.add(TESTS[test.selectedIndex]![0], texts, { color, fill })
   }
   openDialog(
     conditions.title,

@@ -8,8 +8,8 @@ import type { Grid } from '../grid/grid'
 import type { LineHandlers } from '../grid/handles'
 import { Outline } from '../grid/outline'
 import { type Model, rectangle } from '../model'
-import type { Axis, CellView, Columns, FilterChoices, TableOperation } from '../protocol'
-import type { CellPosition, Command, Range, SheetRequest, Update } from '../sync/requests'
+import type { Axis, CellView, Columns, FilterChoices, SavedFilter } from '../protocol'
+import type { CellPosition, Command, FilterGesture, Operation, Range, SheetRequest, Update } from '../sync/requests'
 import { promptDuplicates } from './duplicates-dialog'
 import { openFilter } from './filter-popover'
 import { loadFilters, saveFilters } from './saved-filters'
@@ -31,7 +31,7 @@ export class Tables implements LineHandlers {
   private columns: ((columns: Columns) => void) | null = null
   private choices: ((choices: FilterChoices) => void) | null = null
   private readonly outline: Outline
-  private kept: Command[]
+  private kept: SavedFilter[]
 
   constructor(
     private readonly document: string,
@@ -40,7 +40,7 @@ export class Tables implements LineHandlers {
     private readonly on: Handlers,
   ) {
     this.kept = loadFilters(document)
-    this.outline = new Outline(model, grid, (change, axis, range) => this.send({ what: 'outline', change, axis, range }))
+    this.outline = new Outline(model, grid, (change, axis, range) => this.send({ do: change, axis, range }))
   }
 
   /** Handles responses from the service. */
@@ -55,7 +55,7 @@ export class Tables implements LineHandlers {
     if (longest === undefined) return
     const maxWidth = (cells: CellView[]): number =>
       Math.max(0, ...cells.map(({ text = '', bold }) => lengthOf(text, bold === true, true) + FIT_SPACE))
-    this.send({ what: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], maxWidth(cells)]) })
+    this.send({ do: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], maxWidth(cells)]) })
   }
 
   /**
@@ -63,7 +63,7 @@ export class Tables implements LineHandlers {
    * connection may fail again.
    */
   restore(request: Handlers['request']): void {
-    for (const filter of this.kept) if (filter.do === 'table') request(filter)
+    for (const filter of this.kept) request({ ...filter, do: 'restore_filter' })
   }
 
   /** Handles a key. Returns false if it is not a row or column shortcut. */
@@ -99,33 +99,30 @@ export class Tables implements LineHandlers {
       sort: () => this.promptSort(),
       removeDuplicates: () => this.promptDuplicates(),
       filter: () => this.toggleFilter(),
-      insertRowsBelow: () => this.lines('insert_after', 'rows'),
-      insertColsRight: () => this.lines('insert_after', 'cols'),
+      insertRowsBelow: () => this.insertAfter('rows'),
+      insertColsRight: () => this.insertAfter('cols'),
       moveUp: () => this.step('rows', true),
       moveDown: () => this.step('rows', false),
       moveLeft: () => this.step('cols', true),
       moveRight: () => this.step('cols', false),
       freezeRows: () => this.freeze('rows'),
       freezeCols: () => this.freeze('cols'),
-      unfreeze: () => {
-        this.send({ what: 'freeze', axis: 'rows', count: 0 })
-        this.send({ what: 'freeze', axis: 'cols', count: 0 })
-      },
+      unfreeze: () => this.send({ do: 'freeze', rows: 0, cols: 0 }),
       fit: () => this.fit('cols', rectangle(this.model.selection).left, rectangle(this.model.selection).right),
     }
   }
 
   fill(into: [CellPosition, CellPosition], copies: boolean): void {
-    this.send({ what: 'continue', from: this.whole(), into: [this.model.name(into[0]), this.model.name(into[1])], copies })
+    this.send({ do: 'autofill', from: this.whole(), range: [this.model.name(into[0]), this.model.name(into[1])], repeat: copies })
   }
 
   fillDown(): void {
-    this.send({ what: 'continue', from: this.whole(), copies: false })
+    this.send({ do: 'autofill_down', from: this.whole() })
   }
 
   move(axis: Axis, to: number): void {
-    const line = this.model.name(axis === 'rows' ? [to, 0] : [0, to])[axis === 'rows' ? 0 : 1]
-    this.send({ what: 'move', range: this.model.range(), axis, to: line })
+    const cell = this.model.name(axis === 'rows' ? [to, 0] : [0, to])
+    this.send({ do: 'move', range: this.model.range(), axis, before: [cell, cell] })
   }
 
   filter(col: number): void {
@@ -142,9 +139,10 @@ export class Tables implements LineHandlers {
         choices,
         this.on.canWrite(),
         () => this.grid.focus(),
-        down => this.send({ what: 'sort', range: [header, header], by: [{ col: line, down }], header: true }),
+        descending =>
+          this.send({ do: 'sort', range: [header, header], by: [{ column: { index: line }, descending }], header: true }),
         (condition, everybody) => {
-          this.change({ do: 'table', sheet: view.sheet, what: 'condition', col: line, condition, everybody })
+          this.change({ do: 'filter_column', sheet: view.sheet, col: line, condition, everybody })
         },
       )
     }
@@ -167,29 +165,29 @@ export class Tables implements LineHandlers {
     return [this.model.name([top, left]), this.model.name([bottom, right])]
   }
 
-  private lines(what: 'insert_after', axis: Axis): void {
-    this.send({ what, range: this.model.range(), axis })
+  private insertAfter(axis: Axis): void {
+    this.send({ do: 'insert_after', range: this.model.range(), axis })
   }
 
   private step(axis: Axis, back: boolean): void {
-    this.send({ what: 'move', range: this.model.range(), axis, back })
+    this.send({ do: 'step', range: this.model.range(), axis, back })
   }
 
   private freeze(axis: Axis): void {
     const { bottom, right } = rectangle(this.model.selection)
-    this.send({ what: 'freeze', axis, count: (axis === 'rows' ? bottom : right) + 1 })
+    this.send(axis === 'rows' ? { do: 'freeze', rows: bottom + 1 } : { do: 'freeze', cols: right + 1 })
   }
 
-  sort(down: boolean): void {
-    const range = this.model.range()
-    this.send({ what: 'sort', range, by: [{ col: range[0][1], down }] })
+  sort(descending: boolean): void {
+    this.send({ do: 'quick_sort', range: this.model.range(), descending })
   }
 
   private promptSort(): void {
     const [range, { active }] = [this.model.range(), this.model.selection]
     this.columns = columns =>
-      promptSort(columns, active[1], (by, header) => {
-        this.send({ what: 'sort', range, by: by.map(({ col, down }) => ({ col: this.model.name([0, col])[1], down })), header })
+      promptSort(columns, active[1], (keys, header) => {
+        const by = keys.map(({ col, down }) => ({ column: { index: this.model.name([0, col])[1] }, descending: down }))
+        this.send({ do: 'sort', range, by, header })
       })
     this.on.request({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
   }
@@ -201,23 +199,23 @@ export class Tables implements LineHandlers {
       const ids = columns.names.map((_, index) => this.model.name([0, columns.col + index])[1])
       promptDuplicates(columns, (chosen, header) => {
         // A wide table may have more columns than are listed.
-        const by = chosen.includes(false) ? ids.filter((_, index) => chosen[index]) : []
-        this.on.dispatch({ do: 'table', sheet, what: 'remove_duplicates', range, by, header })
+        const compared = chosen.includes(false) ? ids.filter((_, index) => chosen[index]) : []
+        this.on.dispatch({ do: 'remove_duplicates', sheet, range, columns: compared.map(index => ({ index })), header })
       })
     }
     this.on.request({ do: 'table', sheet, what: 'columns', range })
   }
 
   toggleFilter(): void {
-    this.change({ do: 'table', sheet: this.model.view.sheet, what: 'filter', range: this.model.range() })
+    this.change({ do: 'toggle_filter', sheet: this.model.view.sheet, range: this.model.range() })
   }
 
-  private send(operation: TableOperation): void {
-    this.on.dispatch({ do: 'table', sheet: this.model.view.sheet, ...operation })
+  private send(operation: Operation): void {
+    this.on.dispatch({ ...operation, sheet: this.model.view.sheet })
   }
 
   /** Changes the shared filter, or the user's personal filter if they have read-only access. */
-  private change(command: Command & { do: 'table' }): void {
+  private change(command: FilterGesture): void {
     if (this.on.canWrite()) this.on.dispatch(command)
     else this.on.request(command)
   }
@@ -230,7 +228,7 @@ export class Tables implements LineHandlers {
     } = this.model
     this.bar.hidden = filter === null || (filter.set.length === 0 && filter.shown === filter.all)
     if (filter === null || this.bar.hidden) return
-    const button = (label: string, what: 'again' | 'show_all'): HTMLElement =>
+    const button = (label: string, gesture: 'reapply_filter' | 'show_all'): HTMLElement =>
       // The button disappears, so return focus to the grid.
       h(
         'button',
@@ -238,7 +236,7 @@ export class Tables implements LineHandlers {
           type: 'button',
           class: 'plain',
           onclick: () => {
-            this.change({ do: 'table', sheet, what })
+            this.change({ do: gesture, sheet })
             this.grid.focus()
           },
         },
@@ -247,7 +245,7 @@ export class Tables implements LineHandlers {
     const { tables } = messages
     this.bar.replaceChildren(
       h('span', {}, tables.rowsShown(filter.shown, filter.all), ' · ', filter.own ? tables.onlyYou : tables.everybody),
-      button(tables.again, 'again'),
+      button(tables.again, 'reapply_filter'),
       button(tables.showAll, 'show_all'),
     )
   }

@@ -88,7 +88,7 @@ export class CellInput {
     const command: Command = {
       do: 'type',
       sheet: target.sheet,
-      at: target.cell,
+      cell: target.cell,
       text,
       layout_id: target.layout,
       seen: target.seen,
@@ -109,7 +109,7 @@ export class CellInput {
     if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
     if (command.do !== 'type') return messages.kept.resize
     const sheet = model.tabs.find(({ id }) => id === command.sheet)?.name ?? ''
-    const at = command.sheet === model.view.sheet ? model.position(command.at) : null
+    const at = command.sheet === model.view.sheet ? model.position(command.cell) : null
     return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
   }
 
@@ -118,7 +118,7 @@ export class CellInput {
     const { model } = this.page
     if (command.do !== 'type') return
     const { sheet, text } = command
-    const at = model.position(command.at)
+    const at = model.position(command.cell)
     // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
     // was lost.
     if (at === null || sheet !== model.view.sheet || (text.startsWith('=') && this.page.connection().isOpen)) return

@@ -3,9 +3,12 @@
 import type { Actions } from '../../ui/controls'
 import { h } from '../../ui/dom'
 import type { Model } from '../model'
-import type { Axis, OutlineChange } from '../protocol'
+import type { Axis } from '../protocol'
 import type { Range, ShownGroup } from '../sync/requests'
 import type { Grid } from './grid'
+
+/** The commands that change the grouping of rows or columns. */
+type OutlineChange = 'group' | 'ungroup' | 'collapse' | 'expand'
 
 /** Width of one outline level in the row headers, in pixels. */
 const LEVEL = 15

@@ -1,10 +1,11 @@
 // A spreadsheet connection. It retains the user's commands until they are *saved* (on disk and on a replica).
 
-import { encodePathId, socketUrl } from '../../address'
+import { apiSocketUrl, documentPath } from '../../address'
 import type { DocumentInfo } from '../../api'
 import { reasonToClose, reasonToWait } from '../../document/close-reasons'
 import { SHEET_NOTES_MAX } from '../../generated/constants'
 import { messages } from '../../messages'
+import { errorMessage } from '../../messages/errors'
 import type { OpenCopy } from '../../offline/copies'
 import { randomId } from '../../random'
 import type { Session } from '../../session'
@@ -171,7 +172,7 @@ export class SheetConnection {
   private connect(): void {
     if (this.isClosed) return
     this.timer = undefined
-    const address = socketUrl(`/sheets/${encodePathId(this.document.id)}?pulse=1&page=${this.page}`)
+    const address = apiSocketUrl(`${documentPath(this.document.id)}/view?pulse=1&page=${this.page}`)
     const socket = new Socket(address, this.session.protocols)
     this.socket = socket
     this.held = []
@@ -262,11 +263,10 @@ export class SheetConnection {
   private showRejected({ notes = [], done = 0 }: Update): void {
     if (notes.length === 0) return
     const unreportedBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
-    const known = messages.grid.refusals as Record<string, string>
     for (const { n, entry } of this.unsaved) {
       if (entry === undefined || !this.journal.has(entry)) continue
       const note = notes.find(note => note.n === n && note.code !== 'unlisted')
-      if (note !== undefined) this.journal.show(entry, known[note.code] ?? messages.refused(note.words))
+      if (note !== undefined) this.journal.show(entry, errorMessage({ code: note.code, detail: note.words }))
       else if (n > this.done && n < unreportedBefore) this.journal.show(entry, messages.kept.maybeRefused)
     }
   }
@@ -274,6 +274,6 @@ export class SheetConnection {
 
 /** Returns true if a command refers to a row or column by position because its id is unknown. */
 function hasPosition(command: Command): boolean {
-  const lines = command.do === 'type' ? [command.at].flat() : command.do === 'resize' ? [command.range].flat(2) : []
+  const lines = command.do === 'type' ? [command.cell].flat() : command.do === 'resize' ? [command.range].flat(2) : []
   return lines.some(line => typeof line === 'number')
 }

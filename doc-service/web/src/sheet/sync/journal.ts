@@ -10,7 +10,7 @@ import { messages } from '../../messages'
 import { randomId } from '../../random'
 import { HAS_SHEET_EDITS, setStored } from '../../storage'
 import { h } from '../../ui/dom'
-import type { Command } from './requests'
+import { type Command, upgradeCommand } from './requests'
 
 /** A command and the data needed to deliver it later. */
 export interface Entry {
@@ -58,7 +58,8 @@ export class Journal {
 
   /** Creates an entry without writing it. */
   entry(command: Command, description: string, layout?: number): Entry {
-    const { id, title, created } = this.document
+    const { id, title } = this.document
+    const created = Date.parse(this.document.created)
     return { key: [id, Date.now(), this.tab, ++this.made], command, words: description, title, created, layout, isSent: false }
   }
 
@@ -90,7 +91,7 @@ export class Journal {
     const entries = (await entriesOf(this.document.id)).filter(({ key }) => key[2] !== this.tab)
     return entries.filter(entry => {
       this.written.set(entry, Promise.resolve(true))
-      if (entry.created !== this.document.created) this.show(entry, messages.kept.notDelivered)
+      if (entry.created !== Date.parse(this.document.created)) this.show(entry, messages.kept.notDelivered)
       else if (entry.isSent) this.show(entry, messages.kept.unknown)
       else return true
       return false
@@ -140,7 +141,8 @@ export class Journal {
 
 async function entriesOf(document: string): Promise<Entry[]> {
   try {
-    return (await result((await sheetEdits.read()).getAll(keysOf(document)))) as Entry[]
+    const entries = (await result((await sheetEdits.read()).getAll(keysOf(document)))) as Entry[]
+    return entries.map(entry => ({ ...entry, command: upgradeCommand(entry.command) }))
   } catch {
     return []
   }
@@ -151,7 +153,7 @@ export const titleOf = async (document: string): Promise<string> => (await entri
 
 /** Shows the entries of a document that can no longer be opened. */
 export async function showUndeliverable(main: HTMLElement, id: string): Promise<void> {
-  const journal = new Journal({ id, title: id, created: Number.NaN })
+  const journal = new Journal({ id, title: id, created: '' })
   await journal.orphanedEdits()
   main.prepend(journal.banner)
 }

@@ -11,19 +11,22 @@ export type Cell = [protocol.Index, protocol.Index]
 /** Two opposite corners, the active one first. */
 export type Range = [Cell, Cell]
 
+/** A public command, or a gesture that only the apps can send. */
+type EditorCommand = protocol.Command | (protocol.Gesture & { sheet?: string })
+
 /**
  * A command that modifies the document. If it contains a formula, it includes the layout that the formula was
  * written against. `seen` is used to detect conflicts.
  */
-export type Command = protocol.Command & { layout_id?: number; seen?: string }
+export type Command = EditorCommand & { layout_id?: number; seen?: string }
 
 /** Commands of the given kinds, without sheet and range. */
-type Of<Kind extends Command['do']> = Without<Extract<protocol.Command, { do: Kind }>, 'sheet' | 'range'>
+type Of<Kind extends Command['do']> = Without<Extract<EditorCommand, { do: Kind }>, 'sheet' | 'range'>
 
 type Without<Union, Key extends string> = Union extends unknown ? Omit<Union, Key> : never
 
 /** Toolbar actions on the selected cells. */
-export type Restyle = Of<'bold' | 'italic' | 'underline' | 'strike' | 'merge' | 'unmerge' | 'format'>
+export type Restyle = Of<'bold' | 'italic' | 'underline' | 'strike' | 'indent' | 'merge' | 'unmerge' | 'format'>
 
 /** Changes to a chart. Omitted fields are unchanged. */
 export type ChartChange = Omit<Extract<protocol.Command, { do: 'change_chart' }>, 'do' | 'sheet' | 'chart'>
@@ -31,8 +34,17 @@ export type ChartChange = Omit<Extract<protocol.Command, { do: 'change_chart' }>
 /** A search string and its options. */
 export type Query = Omit<Extract<protocol.ViewRequest, { do: 'find' }>, 'do' | 'back' | 'here'>
 
+/** A change to the filter that the user sees. */
+export type FilterGesture = Extract<
+  EditorCommand,
+  { do: 'toggle_filter' | 'filter_column' | 'reapply_filter' | 'show_all' | 'restore_filter' }
+>
+
+/** A command without its sheet. */
+export type Operation = Without<EditorCommand, 'sheet'>
+
 /** A request that does not modify the document. Copying and personal filters need no write permission. */
-export type SheetRequest = (protocol.ViewRequest | Extract<protocol.Command, { do: 'copy' | 'print' | 'table' }>) & {
+export type SheetRequest = (protocol.ViewRequest | Extract<EditorCommand, { do: 'copy' | 'print' }> | FilterGesture) & {
   layout_id?: number
 }
 
@@ -41,3 +53,10 @@ export type Update = protocol.ViewUpdate & Partial<protocol.ActionProgress>
 
 /** First and last row or column, level, and whether the group is collapsed. */
 export type ShownGroup = NonNullable<Update['groups']>[0][number]
+
+/** Converts a queued command from an earlier version, in which `type` named its cell `at`. */
+export function upgradeCommand(stored: Command): Command {
+  if (stored.do !== 'type' || !('at' in stored)) return stored
+  const { at, ...rest } = stored
+  return { ...rest, cell: at as protocol.CellRef }
+}

@@ -87,7 +87,7 @@ export class SheetActions {
     } = model
     const range = model.range()
     openRules(rangeName([active, extent]), rules, {
-      add: (test, values, style) => this.page.dispatch({ do: 'add_rule', sheet, range, test, values, style }),
+      add: (test, operands, style) => this.page.dispatch({ do: 'add_rule', sheet, range, test, operands, style }),
       remove: rule => this.page.dispatch({ do: 'remove_rule', sheet, rule }),
     })
   }
@@ -136,12 +136,12 @@ export class SheetActions {
       fillDown: () => this.fill('rows'),
       fillRight: () => this.fill('cols'),
       openLink: () => this.link !== undefined && this.follow(this.link),
-      removeLink: () => this.restyle({ do: 'format', change: { link: null } }),
+      removeLink: () => this.restyle({ do: 'format', style: { link: null } }),
       conditions: () => this.openRules(),
       chart: () => charts.insert(),
       goToChart: () => charts.first?.focus(),
       table: () => this.page.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
-      freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, at: model.range()[0] }),
+      freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, cell: model.range()[0] }),
     }
   }
 

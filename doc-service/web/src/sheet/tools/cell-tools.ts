@@ -140,7 +140,7 @@ export class CellTools {
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
     if (canWrite())
       this.notes.edit(name(), model.activeContent.note ?? '', text => {
-        act({ do: 'note', sheet, at, text })
+        act({ do: 'note', sheet, cell: at, text })
       })
   }
 
@@ -153,7 +153,7 @@ export class CellTools {
     const items = choices.words.map(([label, text]) => ({
       label,
       run: () => {
-        act({ do: 'type', sheet, at, text })
+        act({ do: 'type', sheet, cell: at, text })
       },
     }))
     const { left, top, bottom } = grid.positionOf(model.selection.active)

@@ -16,7 +16,7 @@ interface Handlers {
 /** Appends the number of hidden cells that were skipped. */
 const withHidden = (text: string, cells: number): string => (cells === 0 ? text : `${text}, ${messages.grid.hiddenCells(cells)}`)
 
-type Option = Exclude<keyof Query, 'text'>
+type Option = Exclude<keyof Query, 'find'>
 
 /** The find bar. Enter goes to the next match, Escape closes it. */
 export class FindBar {
@@ -125,7 +125,7 @@ export class FindBar {
 
   private get query(): Query {
     const chosen = Object.entries(this.options).map(([name, box]) => [name, box.checked])
-    return { text: this.input.value, ...(Object.fromEntries(chosen) as Record<Option, boolean>) }
+    return { find: this.input.value, ...(Object.fromEntries(chosen) as Record<Option, boolean>) }
   }
 
   private find(back: boolean, isNew: boolean): void {

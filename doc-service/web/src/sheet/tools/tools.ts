@@ -11,9 +11,9 @@ import type {
   Border,
   BorderLine,
   BorderSides,
+  CellStyle,
   Choice,
   NumberFormatOption,
-  StyleChange,
   ToolbarState as ToolState,
 } from '../protocol'
 import type { Restyle } from '../sync/requests'
@@ -88,7 +88,7 @@ export class Tools {
       strike: () => on.restyle({ do: 'strike' }),
       merge: () => on.whenLoaded(() => on.restyle({ do: this.state.merged === true ? 'unmerge' : 'merge' })),
       wrap: () => on.whenLoaded(() => this.format({ wrap: this.state.wrap !== true })),
-      eraser: () => this.format('clear'),
+      eraser: () => this.format({ clear: true }),
       link: () => this.promptLink(),
     }
     const create = (control: Control): HTMLButtonElement => {
@@ -151,24 +151,24 @@ export class Tools {
     else if (shiftKey && letter in aligns) this.format({ align: aligns[letter as keyof typeof aligns] })
     else if (letter === 'u' && !shiftKey) this.on.restyle({ do: 'underline' })
     else if (letter === 'k' && !shiftKey) this.promptLink()
-    else if (key === '\\') this.format('clear')
+    else if (key === '\\') this.format({ clear: true })
     else return false
     return true
   }
 
-  private format(change: StyleChange): void {
-    this.on.restyle({ do: 'format', change })
+  private format(style: CellStyle): void {
+    this.on.restyle({ do: 'format', style })
   }
 
   private choose(choice: Choice): void {
     const found = this.formats.find(format => format.choice === choice)
-    if (found !== undefined) this.format({ number: found.code ?? null })
+    if (found !== undefined) this.format({ number_format: found.code ?? null })
   }
 
   private decimals(way: 'fewer' | 'more'): void {
     this.on.whenLoaded(() => {
       const code = this.state[way]
-      if (code != null) this.format({ number: code })
+      if (code != null) this.format({ number_format: code })
     })
   }
 
@@ -237,7 +237,7 @@ export class Tools {
         name: `${formatting.choices[choice]} ${example}`,
         content: [formatting.choices[choice], h('span', { class: 'keys' }, example)],
         isOn: this.state.choice === choice,
-        run: () => this.format({ number: code ?? null }),
+        run: () => this.format({ number_format: code ?? null }),
       }),
     )
     entries.push(
@@ -256,9 +256,9 @@ export class Tools {
   }
 
   private fonts(): Panel {
-    const item = (label: string, change: StyleChange): MenuItem => ({ label, run: () => this.format(change) })
+    const item = (label: string, change: CellStyle): MenuItem => ({ label, run: () => this.format(change) })
     return this.list([
-      ...[8, 9, 10, 11, 12, 14, 18, 24, 36].map(points => item(String(points), { size: 2 * points })),
+      ...[8, 9, 10, 11, 12, 14, 18, 24, 36].map(points => item(String(points), { font_size: points })),
       item(messages.formatting.usualFont, { font: null }),
       ...['Arial', 'Times New Roman', 'Georgia', 'Courier New'].map(font => item(font, { font })),
     ])
@@ -274,12 +274,12 @@ export class Tools {
   private promptFormat(): void {
     const { formatting } = messages
     promptText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', messages.grid.apply, async code => {
-      this.format({ number: code })
+      this.format({ number_format: code })
     })
   }
 
   private colors(what: 'color' | 'fill', none: string, column: 1 | 2): Panel {
-    const change = (color: string | null): StyleChange => (what === 'color' ? { color } : { fill: color })
+    const change = (color: string | null): CellStyle => (what === 'color' ? { color } : { fill: color })
     const usual = this.entry({ name: none, content: [none], run: () => this.format(change(null)) })
     const colors = PALETTE.map(shade =>
       this.entry({
@@ -301,7 +301,10 @@ export class Tools {
       this.entry({
         name: formatting.sides[side],
         content: [icon(side === 'all' ? 'borders' : side === 'none' ? 'noBorder' : `${side}Border`)],
-        run: () => this.format({ borders: side === 'none' ? ['all', null] : [side, this.border] }),
+        run: () => {
+          const { k: line, c: color } = this.border
+          this.format({ borders: side === 'none' ? { sides: 'all', line: null } : { sides: side, line, color } })
+        },
       }),
     )
     const choices = <T>(all: T[], entry: (one: T) => Entry): HTMLButtonElement[] => {
@@ -380,7 +383,11 @@ export class Tools {
     )
     const indents = (['lessIndent', 'moreIndent'] as const).map(name =>
       this.entry(
-        { name: messages.formatting[name], content: [icon(name)], run: () => this.format({ indent: name === 'moreIndent' }) },
+        {
+          name: messages.formatting[name],
+          content: [icon(name)],
+          run: () => this.on.restyle({ do: 'indent', increase: name === 'moreIndent' }),
+        },
         true,
       ),
     )

@@ -7,6 +7,7 @@ import { syntaxTree } from '@codemirror/language'
 import type { EditorState, Extension } from '@codemirror/state'
 import { EditorView } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
+import { documentPath } from '../../address'
 import { request, WAIT_MS } from '../../api'
 import type { PasteResult } from '../../generated/http'
 import { messages } from '../../messages'
@@ -43,7 +44,7 @@ export function clipboard(host: ClipboardHost): Extension {
       after: view.state.sliceDoc(place.to, place.to + 2),
       ...(source && { from: source }),
     }
-    const path = `/pastes/${encodeURIComponent(host.id)}?${new URLSearchParams(around).toString()}`
+    const path = `${documentPath(host.id)}/pastes?${new URLSearchParams(around).toString()}`
     waiting.add(place)
     try {
       const options = { body: new Blob([source ? plain : html]), document: host.id, wait: WAIT_MS.work }

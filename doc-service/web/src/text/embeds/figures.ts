@@ -208,7 +208,7 @@ function release(content: Content): void {
 function reason(error: unknown, kind: Embed['kind']): string {
   const status = error instanceof RequestError ? error.status : 0
   if (kind === 'picture') return status === 404 ? messages.figures.noPicture : (error as Error).message
-  if (status === 401 || status === 403) return messages.figures.barred
+  if (status === 401 || status === 403) return messages.figures.noAccess
   return status === 404 ? messages.figures.gone : (error as Error).message
 }
 

@@ -3,6 +3,7 @@
 
 import { type Extension, Prec } from '@codemirror/state'
 import { type Command, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
+import { documentPath } from '../../address'
 import { RequestError, request, WAIT_MS } from '../../api'
 import { PICTURE_BYTES_MAX } from '../../generated/constants'
 import type { ImageUploadResponse } from '../../generated/http'
@@ -52,9 +53,9 @@ async function insertLater(view: EditorView, create: (notice: Notice) => Promise
 function add(view: EditorView, files: File[], hasNames: boolean): void {
   const document = view.state.facet(figuresOf)!.text
   const send = async (body: File): Promise<string> => {
-    if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '')
+    if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '', 'file_too_large')
     const isImage = isImageName(body.name)
-    const path = `/documents/${encode(document)}/pictures${isImage ? '' : `?name=${encode(body.name)}`}`
+    const path = `${documentPath(document)}/pictures${isImage ? '' : `?name=${encode(body.name)}`}`
     const { address } = await request<ImageUploadResponse>('POST', path, { body, document, wait: WAIT_MS.file })
     return markdownOf(address, !isImage ? body.name : hasNames ? body.name.replace(/\.\w+$/, '') : '')
   }
@@ -65,7 +66,8 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
       const tooLarge = isImageName(file.name) ? messages.figures.tooLarge : messages.linking.fileTooLarge
       await send(file).then(
         block => added.push(block),
-        (error: RequestError) => notice.notify(error.status === 413 ? tooLarge : error.message),
+        (error: RequestError) =>
+          notice.notify(error.code === 'file_too_large' || error.code === 'image_too_large' ? tooLarge : error.message),
       )
     }
     notice.dismissNotice(messages.figures.sending)

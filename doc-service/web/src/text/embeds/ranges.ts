@@ -1,7 +1,8 @@
 // The dialog for embedding a spreadsheet range or chart.
 
-import { type RequestError, request, WAIT_MS } from '../../api'
-import type { Charts, DocumentList, Excerpt } from '../../generated/http'
+import { documentPath } from '../../address'
+import { type RequestError, request, requestAll, WAIT_MS } from '../../api'
+import type { ChartSummaryPage, DocumentList, Excerpt } from '../../generated/http'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
 import { fill, h, setText } from '../../ui/dom'
@@ -14,7 +15,7 @@ import { encode, markdownOf } from './embeds'
 const FIRST_CELL = 'A1'
 
 const read = <T>(document: string, part: string): Promise<T> =>
-  request<T>('GET', `/documents/${encode(document)}/${part}`, { document, wait: WAIT_MS.work })
+  request<T>('GET', `${documentPath(document)}/${part}`, { document, wait: WAIT_MS.work })
 
 /** Returns the Markdown for the user's choice, if any. */
 export function promptRange(): Promise<string> {
@@ -36,9 +37,12 @@ export function promptRange(): Promise<string> {
     cells.value = ''
     showCells()
     if (id === '') return setText(hint, labels.noSheet)
-    const [{ charts }, { range }] = await Promise.all([read<Charts>(id, 'charts'), read<Excerpt>(id, `excerpts/${FIRST_CELL}`)])
+    const [{ data: charts }, { range }] = await Promise.all([
+      requestAll<ChartSummaryPage>(`${documentPath(id)}/charts`, { document: id, wait: WAIT_MS.work }),
+      read<Excerpt>(id, `excerpts/${FIRST_CELL}`),
+    ])
     if (sheet.value !== id) return
-    fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
+    fill(part, part.options[0], ...charts.map(({ caption, address }) => h('option', { value: address }, caption)))
     cells.value ||= range.slice(0, range.lastIndexOf('!'))
   }
   let block = ''
@@ -59,8 +63,8 @@ export function promptRange(): Promise<string> {
     cellsField,
   ]
   const dialog = openDialog(labels.insertFromSheet, [hint, ...fields], { label: labels.insert, run })
-  request<DocumentList>('GET', '/documents', { wait: WAIT_MS.work })
-    .then(({ documents }) => {
+  requestAll<DocumentList>('/documents', { wait: WAIT_MS.work })
+    .then(({ data: documents }) => {
       fill(
         sheet,
         ...documents.filter(({ kind }) => kind === 'sheet').map(({ id, title }) => h('option', { value: id }, title || id)),

@@ -42,7 +42,7 @@ export class ForeignText {
     while (this.isStale) {
       this.isStale = false
       try {
-        this.text.textContent = await requestText(`${documentPath(this.document.id)}?format=text`, this.document.id)
+        this.text.textContent = await requestText(`${documentPath(this.document.id)}/content?as=text`, this.document.id)
       } catch (error) {
         // Keep the previously loaded text.
         if (this.text.textContent === '') this.text.textContent = (error as Error).message

@@ -2,9 +2,9 @@
 // identifies that data (`shared/document/src/other_roots.rs`).
 
 import * as Y from 'yjs'
-import { encodePathId } from '../../address'
+import { documentPath } from '../../address'
 import { request, WAIT_MS } from '../../api'
-import type { OtherRoots } from '../../generated/http'
+import type { RootList } from '../../generated/http'
 import { messages } from '../../messages'
 import type { Session } from '../../session'
 import { openDialog } from '../../ui/dialog'
@@ -18,7 +18,7 @@ const LOOK_AFTER_MS = 2000
 
 /** Shows the banner below `root` while the document has other roots. Returns a cleanup function. */
 export function watchOtherRoots(root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
-  const path = `/roots/${encodePathId(id)}`
+  const path = `${documentPath(id)}/roots`
   let data = ''
   const run = async (): Promise<void> => await request('DELETE', path, { document: id, wait: WAIT_MS.work })
   const promptUser = (): void => {
@@ -37,11 +37,11 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
   )
   root.closest('main')?.append(banner)
 
-  const show = (list: OtherRoots | null): void => {
-    banner.hidden = list === null || list.count === 0 || !list.has_own_content
+  const show = (list: RootList | null): void => {
+    banner.hidden = list === null || list.total === 0 || !list.has_own_content
     if (list === null) return
-    const names = list.roots.slice(0, NAMES_MAX).map(({ name }) => name)
-    data = messages.otherRoots.data(names, list.count - names.length, size(list.bytes))
+    const names = list.data.slice(0, NAMES_MAX).map(({ name }) => name)
+    data = messages.otherRoots.data(names, list.total - names.length, size(list.bytes))
     setText(text, messages.otherRoots.notice(data))
   }
   let known = 0
@@ -57,7 +57,7 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     const now = fingerprint(doc)
     const asks = now !== known
     try {
-      if (asks) show(now === 0 ? null : await request<OtherRoots>('GET', path, { document: id, wait: WAIT_MS.work }))
+      if (asks) show(now === 0 ? null : await request<RootList>('GET', path, { document: id, wait: WAIT_MS.work }))
       known = now
     } catch {
       // The status line reports a lost connection. The next check retries.

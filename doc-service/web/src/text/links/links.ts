@@ -3,9 +3,9 @@
 import { StateEffect } from '@codemirror/state'
 import { EditorView } from '@codemirror/view'
 import { documentPath, pagePath, ROOT } from '../../address'
-import { request, requestBlob, WAIT_MS } from '../../api'
+import { requestAll, requestBlob, WAIT_MS } from '../../api'
 import { save } from '../../files'
-import type { LinkedDocument } from '../../generated/http'
+import type { LinkedDocument, LinkedDocumentPage } from '../../generated/http'
 import { messages } from '../../messages'
 import { openMenu } from '../../ui/menu'
 import { Notice } from '../../ui/notice'
@@ -88,7 +88,7 @@ export class Links {
 
   private async fetch(query: Record<string, string>): Promise<LinkedDocument[]> {
     const path = `${documentPath(this.id)}/references?${new URLSearchParams(query)}`
-    return await request('GET', path, { document: this.id, wait: WAIT_MS.work })
+    return (await requestAll<LinkedDocumentPage>(path, { document: this.id, wait: WAIT_MS.work })).data
   }
 
   private readonly report = (error: Error): void => this.notice.notify(error.message)

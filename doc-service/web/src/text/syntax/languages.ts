@@ -51,9 +51,12 @@ export const LANGUAGES: readonly LanguageDescription[] = [
 /** A document's format: prose with headings and a preview, plain text, or source code. */
 export type TextFormat = 'markdown' | 'plain' | LanguageDescription
 
-/** Returns the format for a title. Defaults to Markdown if there is no extension. */
+/** Returns the format for a title. The rule is that of `is_markdown` in `shared/markdown`. */
 export function formatOf(title: string): TextFormat {
   const ending = /\.(\w+)$/.exec(title.trim())?.[1]?.toLowerCase()
-  if (ending === 'txt' || ending === 'log') return 'plain'
+  if (ending === 'txt') return 'plain'
+  // "Why we chose Node.js" is not a file name.
+  if (/\s/.test(title.trim())) return 'markdown'
+  if (ending === 'log') return 'plain'
   return (ending !== undefined && LANGUAGES.find(known => known.extensions.includes(ending))) || 'markdown'
 }

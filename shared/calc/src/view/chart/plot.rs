@@ -6,6 +6,7 @@ use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{
     CellKey, CellRange, Chart, ChartKind, Locale, Sheet, Stacking, Style, Workbook, formula,
 };
+use shared::error_code::ErrorCode;
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
@@ -120,17 +121,17 @@ pub enum PlotError {
 }
 
 impl PlotError {
-    /// An error code that the web app maps to its own message.
-    pub fn code(self) -> &'static str {
+    /// Returns a machine-readable code for the reason.
+    pub fn code(self) -> ErrorCode {
         match self {
-            PlotError::Deleted => "deleted",
-            PlotError::NoNumbers => "no_numbers",
-            PlotError::NoCoordinates => "no_coordinates",
-            PlotError::Negative => "negative",
-            PlotError::TooMany => "too_many",
-            PlotError::TooManySeries => "too_many_series",
-            PlotError::TooNarrow => "too_narrow",
-            PlotError::Range => "range",
+            PlotError::Deleted => ErrorCode::ChartDataDeleted,
+            PlotError::NoNumbers => ErrorCode::ChartNoNumbers,
+            PlotError::NoCoordinates => ErrorCode::ChartNoCoordinates,
+            PlotError::Negative => ErrorCode::ChartNegative,
+            PlotError::TooMany => ErrorCode::ChartTooManyCells,
+            PlotError::TooManySeries => ErrorCode::ChartTooManySeries,
+            PlotError::TooNarrow => ErrorCode::ChartTooNarrow,
+            PlotError::Range => ErrorCode::ChartAxisRange,
         }
     }
 }

@@ -11,9 +11,10 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use shared::error_code::ErrorCode;
 
-use super::HttpError;
-use super::caller::identify;
+use crate::api::http::HttpError;
+use crate::api::http::caller::identify;
 use crate::auth::allowed_origins::{AllowedSender, RequestSource};
 use crate::service::Service;
 
@@ -38,7 +39,7 @@ pub async fn check_origin(State(service): State<Arc<Service>>, mut request: Requ
     let mut response = match sender {
         Err(stranger) => {
             service.stranger_log.write("rejected a request", &stranger);
-            HttpError::forbidden(stranger).into_response()
+            HttpError::new(ErrorCode::ForbiddenOrigin, stranger).into_response()
         }
         Ok(AllowedSender::Own) => next.run(request).await,
         Ok(AllowedSender::Allowed) => {
@@ -47,9 +48,10 @@ pub async fn check_origin(State(service): State<Arc<Service>>, mut request: Requ
                 request.method() == Method::OPTIONS && headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
             let mut response = if is_preflight { preflight() } else { next.run(request).await };
             response.headers_mut().extend(origin.map(|origin| (ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
-            response
-                .headers_mut()
-                .insert(ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("etag, x-not-kept"));
+            response.headers_mut().insert(
+                ACCESS_CONTROL_EXPOSE_HEADERS,
+                HeaderValue::from_static("etag, x-not-kept, x-request-id"),
+            );
             response
         }
     };
@@ -65,7 +67,7 @@ fn preflight() -> Response {
         (
             ACCESS_CONTROL_ALLOW_HEADERS,
             "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id, \
-             mcp-protocol-version, mcp-method, mcp-name",
+             mcp-protocol-version, mcp-method, mcp-name, x-request-id",
         ),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_KEPT_S),
     ];

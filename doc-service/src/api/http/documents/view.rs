@@ -1,18 +1,19 @@
-//! `/sheets/{ID}`: upgrades a request to the WebSocket used by the web app's spreadsheet view.
+//! `/documents/{id}/view`: upgrades a request to the WebSocket used by the web app's spreadsheet view.
 
 use std::sync::Arc;
 
 use axum::Extension;
+use axum::extract::State;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::http::HeaderMap;
 use serde::Deserialize;
 use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
-use super::caller::bearer_token;
-use super::documents::document_id;
-use super::websocket::{accept, reject_socket};
-use super::{HttpError, HttpResult, PathParam, QueryParams};
+use super::DocumentPath;
+use crate::api::http::caller::bearer_token;
+use crate::api::http::websocket::{accept, reject_socket};
+use crate::api::http::{HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets;
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -38,14 +39,14 @@ pub struct TokenQuery {
 ///
 /// Fails if the request is malformed or is not a WebSocket upgrade.
 pub async fn upgrade(
-    Extension(replicas): Extension<Arc<Replicas>>,
+    State(replicas): State<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    id: PathParam,
+    path: PathParam<DocumentPath>,
     query: QueryParams<TokenQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> HttpResult {
-    let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
+    let asked = DocumentPath::parse(path).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         asked?;
         return Err(HttpError::upgrade_required(

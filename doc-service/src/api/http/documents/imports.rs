@@ -1,4 +1,4 @@
-//! `/files`: imports documents from a file. For exports, see [`super::export`].
+//! `/imports`: imports documents from a file. For exports, see [`super::content`].
 
 use axum::Json;
 use axum::extract::Request;
@@ -54,7 +54,7 @@ enum NotImported {
     },
 }
 
-/// Query parameters for `POST /files`.
+/// Query parameters for `POST /imports`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -102,7 +102,7 @@ impl ImportQuery {
 /// # Errors
 ///
 /// Fails if permission is denied, the file is too large or unreadable, or the document cannot be created.
-#[utoipa::path(post, path = "/files", tag = "documents", operation_id = "import_file", params(ImportQuery),
+#[utoipa::path(post, path = "/imports", tag = "documents", operation_id = "import_file", params(ImportQuery),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "Saved successfully.", body = ImportedDocument),
         (status = 200,
@@ -142,7 +142,7 @@ pub async fn import(
     }
     let form = import.text_format(&file, &locale)?;
     if import.preview == Switch::On {
-        let preview = text::preview(&file, Some(&form), &locale).map_err(HttpError::bad_request)?;
+        let preview = text::preview(&file, Some(&form), &locale)?;
         return Ok((StatusCode::OK, Json(json!(NotImported::Rows(preview)))));
     }
     let turn = service.acquire_work_permit(&claims).await?;
@@ -151,8 +151,7 @@ pub async fn import(
     let read = move || {
         let _turn = turn;
         let ImportedSpreadsheet { updates, losses } =
-            process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)
-                .map_err(HttpError::bad_request)?;
+            process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)?;
         let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
             .map_err(Problem::corrupt)?;
         Ok::<_, HttpError>((

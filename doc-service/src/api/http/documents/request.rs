@@ -1,0 +1,149 @@
+//! Extractors that require a role for the document in the path: [`Reader`], [`Commenter`], [`Editor`] and
+//! [`Manager`].
+//!
+//! They check the token, then the id, then the role, then the query. A caller without access therefore gets
+//! the same error on every route, whether or not the document exists
+//! (`docs/decisions/uniform-access-errors.md`).
+
+use std::sync::Arc;
+
+use axum::extract::{FromRequestParts, Query};
+use axum::http::request::Parts;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use shared::names::DocumentId;
+
+use crate::api::http::body::ReceivedBody;
+use crate::api::http::layers::conditions::WriteConditions;
+use crate::api::http::{ApiState, DocumentCaller, EmptyQuery, HttpError, HttpResult, RequestBody};
+use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::replica::Replicas;
+use crate::replica::calls::call::{ApiTask, ReadOp, WriteOp};
+use crate::replica::calls::{ApiCall, CallResponse};
+use crate::service::Service;
+
+/// A request from a caller who has the role that the route requires.
+#[derive(Debug)]
+pub struct DocumentRequest {
+    /// Access to the document's content.
+    pub replicas: Arc<Replicas>,
+    /// The service.
+    pub service: Arc<Service>,
+    /// The caller's identity and permissions.
+    pub claims: Claims,
+    /// The document.
+    pub id: DocumentId,
+    /// The caller's role for the document when it was last checked.
+    pub role: AccessRole,
+    /// The method, URL and headers.
+    pub parts: Parts,
+    required_role: AccessRole,
+}
+
+macro_rules! role_extractor {
+    ($(#[$documentation:meta])* $name:ident, $role:expr) => {
+        $(#[$documentation])*
+        #[derive(Debug)]
+        pub struct $name<Q = EmptyQuery>(pub DocumentRequest, pub Q);
+
+        impl<Q: DeserializeOwned> FromRequestParts<ApiState> for $name<Q> {
+            type Rejection = HttpError;
+
+            async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
+                let request = DocumentRequest::authorize(parts, state, $role).await?;
+                Ok($name(request, Query::try_from_uri(&parts.uri)?.0))
+            }
+        }
+    };
+}
+
+role_extractor! {
+    /// Requires the `read` role, and extracts the query.
+    Reader, AccessRole::Read
+}
+role_extractor! {
+    /// Requires the `comment` role, and extracts the query.
+    Commenter, AccessRole::Comment
+}
+role_extractor! {
+    /// Requires the `write` role, and extracts the query.
+    Editor, AccessRole::Write
+}
+role_extractor! {
+    /// Requires the `admin` role for the document, and extracts the query.
+    Manager, AccessRole::Admin
+}
+
+impl DocumentRequest {
+    async fn authorize(
+        parts: &mut Parts,
+        state: &ApiState,
+        required_role: AccessRole,
+    ) -> HttpResult<DocumentRequest> {
+        let DocumentCaller(service, claims, id, IgnoredAny) =
+            DocumentCaller::from_request_parts(parts, state).await?;
+        let role = checked_role(&service, &claims, &id, required_role).await?;
+        let replicas = state.replicas.clone();
+        Ok(DocumentRequest { replicas, service, claims, id, role, parts: parts.clone(), required_role })
+    }
+
+    /// Checks the caller's role again. A client can delay its upload until after its access was revoked.
+    pub(crate) async fn reauthorize(&mut self) -> HttpResult<()> {
+        self.role = checked_role(&self.service, &self.claims, &self.id, self.required_role).await?;
+        Ok(())
+    }
+
+    /// Reads the body, then checks the caller's role again.
+    pub(crate) async fn receive(&mut self, body: RequestBody) -> HttpResult<ReceivedBody> {
+        let received = body.receive(&self.service, &self.claims).await?;
+        self.reauthorize().await?;
+        Ok(received)
+    }
+
+    /// Like [`Self::receive`], for a small body whose content type must be JSON.
+    pub(crate) async fn receive_json<T: DeserializeOwned + Send>(
+        &mut self,
+        body: RequestBody,
+    ) -> HttpResult<T> {
+        let json = body.json().await?;
+        self.reauthorize().await?;
+        Ok(json)
+    }
+
+    /// Records in the audit log that the caller has opened the document.
+    pub(crate) async fn record_opening(&self) {
+        self.service.auth.audit.record_opening(&self.claims, &self.id, "API").await;
+    }
+
+    /// Reads from the document's replica, and records that in the audit log.
+    pub(crate) async fn read(&self, read: ReadOp, locale: Option<&str>) -> HttpResult<CallResponse> {
+        self.record_opening().await;
+        let call = ApiCall::new(&self.claims, locale, ApiTask::Read(read))?;
+        Ok(self.replicas.call(&self.id, call).await?)
+    }
+
+    /// Edits the document, subject to the request's [`WriteConditions`]. The `body` is used to recognize
+    /// retries.
+    pub(crate) async fn write(
+        &self,
+        write: WriteOp,
+        locale: Option<&str>,
+        body: &[u8],
+    ) -> HttpResult<CallResponse> {
+        let call = ApiCall::new(&self.claims, locale, ApiTask::Write(write))?;
+        let call = WriteConditions::from_parts(&self.parts)?.apply_to(call, &self.parts, body)?;
+        Ok(self.replicas.call(&self.id, call).await?)
+    }
+}
+
+async fn checked_role(
+    service: &Service,
+    claims: &Claims,
+    id: &DocumentId,
+    required_role: AccessRole,
+) -> Result<AccessRole, AccessDenied> {
+    let role = service.auth.role(claims, id).await?;
+    if role < required_role {
+        return Err(AccessDenied::Role(required_role));
+    }
+    Ok(role)
+}

@@ -1,0 +1,233 @@
+//! Revisions: the names that API clients use for the states of a document (`docs/decisions/revisions.md`).
+//!
+//! An open document knows the hash of its state, and the history knows positions in the log. Neither is cheap
+//! to derive from the other, so a revision is either one, and is translated when a client needs the other.
+
+use std::fmt;
+use std::str::FromStr;
+
+use rustidocs_document::{Document, DocumentKind, DocumentOptions, TextDocument};
+use rustidocs_editor::text::check_plain_text;
+use rustidocs_runtime::client::document::{CatchUp, LogId};
+use shared::names::DocumentId;
+
+use super::call::{ApiTask, WriteOp};
+use super::{ApiCall, Problem, bases};
+use crate::auth::Holder;
+use crate::room::save::load;
+use crate::service::Service;
+use crate::store::catalog::CatalogError;
+use crate::store::history::timeline::Timeline;
+
+/// How far the history is searched for a state, in milliseconds before the last edit.
+const SEARCHED_MS: u64 = 24 * 3_600_000;
+
+/// Maximum number of history entries in one `If-Match`. Each of them loads the document.
+const POSITIONS_MAX: usize = 4;
+
+/// A state of a document. Clients see an opaque string.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Revision {
+    /// The [hash](Document::revision) of a state, as in an `ETag`, a response or an event.
+    State(u64),
+    /// The state after this log entry, as in the history.
+    Position(LogId),
+}
+
+/// The string is not a revision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("expected a revision from an ETag, a response, an event or the history")]
+pub struct ParseRevisionError;
+
+impl fmt::Display for Revision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Revision::State(hash) => write!(f, "{hash:016x}"),
+            Revision::Position(position) => fmt::Display::fmt(position, f),
+        }
+    }
+}
+
+impl FromStr for Revision {
+    type Err = ParseRevisionError;
+
+    fn from_str(text: &str) -> Result<Revision, ParseRevisionError> {
+        if text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return u64::from_str_radix(text, 16).map(Revision::State).map_err(|_| ParseRevisionError);
+        }
+        text.parse().map(Revision::Position).map_err(|_| ParseRevisionError)
+    }
+}
+
+/// A state that was loaded from the history.
+struct PastState {
+    hash: u64,
+    /// The content, if it is plain text.
+    text: Option<String>,
+}
+
+/// Prepares the revisions in a call: replaces history positions with hashes, and records the text of a base
+/// that the client has not read as text. Unknown revisions remain, and match nothing.
+pub(in crate::replica) async fn resolve_call(
+    service: &Service,
+    id: &DocumentId,
+    call: &mut ApiCall,
+) -> Result<(), Problem> {
+    let budget = &call.options.budget;
+    let conditions = call.options.if_match.as_deref_mut().unwrap_or_default();
+    if conditions.iter().filter(|revision| matches!(revision, Revision::Position(_))).count() > POSITIONS_MAX
+    {
+        return Err(Problem::invalid(format!("at most {POSITIONS_MAX} revisions can be from the history")));
+    }
+    for revision in conditions {
+        if let Some(hash) = hash_of(service, id, budget.clone(), *revision).await? {
+            *revision = Revision::State(hash);
+        }
+    }
+
+    if let ApiTask::Write(WriteOp::Text { base: Some(base), .. }) = &mut call.task
+        && bases::find(&service.client, id, *base).await?.is_none()
+        && let Some(state) = Box::pin(state_at(service, id, budget.clone(), *base)).await?
+    {
+        if let Some(text) = &state.text {
+            bases::record(&service.client, id, state.hash, text).await;
+        }
+        *base = Revision::State(state.hash);
+    }
+    Ok(())
+}
+
+/// Returns the hash of the state that a revision names, or `None` if the history does not have it.
+///
+/// # Errors
+///
+/// Fails if the document does not exist, or its history cannot be read right now.
+pub async fn hash_of(
+    service: &Service,
+    id: &DocumentId,
+    budget: Option<Holder>,
+    revision: Revision,
+) -> Result<Option<u64>, Problem> {
+    match revision {
+        Revision::State(hash) => Ok(Some(hash)),
+        Revision::Position(_) => {
+            Ok(Box::pin(state_at(service, id, budget, revision)).await?.map(|state| state.hash))
+        }
+    }
+}
+
+/// Returns the content that a revision names, or `None` if the history does not have it.
+pub(super) async fn find_content(
+    service: &Service,
+    timeline: &Timeline<'_>,
+    options: DocumentOptions,
+    revision: Revision,
+) -> Result<Option<CatchUp>, CatalogError> {
+    let hash = match revision {
+        Revision::Position(position) => return timeline.content(position).await,
+        Revision::State(hash) => hash,
+    };
+    let content_if_equal = async |position: LogId| {
+        let content = match timeline.content(position).await? {
+            Some(content) => content,
+            None => CatchUp { state: None, entries: Vec::new(), position: LogId::START },
+        };
+        let state = load_state(service, options, content.clone()).await?;
+        Ok::<_, CatalogError>((state.hash == hash).then_some(content))
+    };
+    if let Some(content) = content_if_equal(timeline.end).await? {
+        return Ok(Some(content));
+    }
+    // The search does not notice gaps in the history, so its result must be checked.
+    match search(service, timeline, options, hash).await? {
+        Some(position) => content_if_equal(position).await,
+        None => Ok(None),
+    }
+}
+
+/// Replays the recent history, and returns the last position at which the document had this hash.
+async fn search(
+    service: &Service,
+    timeline: &Timeline<'_>,
+    options: DocumentOptions,
+    hash: u64,
+) -> Result<Option<LogId>, CatalogError> {
+    let since = LogId { ms: timeline.end.ms.saturating_sub(SEARCHED_MS), sequence: 0 };
+    let measured = load::measure(&service.memory, timeline.read_range(since, timeline.end).await?).await?;
+    let weight = measured.weight();
+    let replay = move || {
+        let CatchUp { state, entries, .. } = measured.content;
+        let position = state.as_ref().map_or(LogId::START, |state| state.covers);
+        let mut document = load::merge(options, CatchUp { state, entries: Vec::new(), position })?.document;
+        let mut found = (document.revision() == Ok(hash)).then_some(position);
+        for entry in entries {
+            // Invalid entries are skipped, as they are whenever a document is loaded.
+            let _ = document.apply_log(&[&entry.update[..]]);
+            if document.revision() == Ok(hash) {
+                found = Some(entry.id);
+            } else if found.is_some() {
+                break;
+            }
+        }
+        Ok::<_, CatalogError>(found)
+    };
+    service.memory.with_copy_reservation(weight, replay).await?
+}
+
+async fn state_at(
+    service: &Service,
+    id: &DocumentId,
+    budget: Option<Holder>,
+    revision: Revision,
+) -> Result<Option<PastState>, CatalogError> {
+    let Some(history) = &service.history else { return Ok(None) };
+    let meta = service.info(id).await?;
+    let _permit = service.exports.acquire(budget).await?;
+    let timeline = history.timeline(&meta).await?;
+    let Some(content) = find_content(service, &timeline, meta.options(), revision).await? else {
+        return Ok(None);
+    };
+    load_state(service, meta.options(), content).await.map(Some)
+}
+
+async fn load_state(
+    service: &Service,
+    options: DocumentOptions,
+    content: CatchUp,
+) -> Result<PastState, CatalogError> {
+    let measured = load::measure(&service.memory, content).await?;
+    let weight = measured.weight();
+    let read = move || {
+        let document = load::merge(options, measured.content)?.document;
+        let hash = document.revision().map_err(CatalogError::corrupt)?;
+        Ok::<_, CatalogError>(PastState { hash, text: plain_text(document) })
+    };
+    service.memory.with_copy_reservation(weight, read).await?
+}
+
+fn plain_text(document: Document) -> Option<String> {
+    if document.kind() != DocumentKind::Text {
+        return None;
+    }
+    let text = TextDocument::from_document(document).ok()?;
+    check_plain_text(&text).ok()?;
+    Some(text.visible().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn revisions_survive_formatting_and_nothing_else_parses() {
+        // The position has 16 characters, like a hash.
+        for revision in
+            [Revision::State(7), Revision::Position(LogId { ms: 1_771_061_400_000, sequence: 12 })]
+        {
+            assert_eq!(revision.to_string().parse(), Ok(revision));
+        }
+        for text in ["", "7", "current", "+000000000000007"] {
+            assert_eq!(text.parse::<Revision>(), Err(ParseRevisionError), "{text}");
+        }
+    }
+}

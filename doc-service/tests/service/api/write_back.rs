@@ -1,0 +1,116 @@
+//! Tests that whatever a client reads, it can write back unchanged (`docs/building/api-conventions.md`).
+
+use serde_json::{Value, json};
+
+use super::{etag, read, setup, write};
+use crate::support::http::request;
+use crate::support::team::start_fixture;
+
+#[test]
+fn writing_back_content_changes_nothing() {
+    let stage = setup();
+    let service = &stage.service;
+    let run = |commands: Value| write(service, "shop/commands", &[], json!({ "commands": commands }));
+    let rows = json!([
+        ["Code", "Net", "Gross", "Due"],
+        ["'007", "$1.567", "=B2*1.2", "2026-02-14"],
+        ["'=1+1", "=1+1", "=B3*1.2", null],
+        ["'TRUE", 3, "=B4*1.2", "'2026-02-14"],
+    ]);
+    let created = run(json!([
+        { "do": "add_sheet", "name": "Last year" },
+        { "do": "set_values", "sheet": "Last year", "range": "A1", "values": rows },
+        { "do": "insert_chart", "range": "'Last year'!A1:B4" },
+        { "do": "define_name", "sheet": "Last year", "name": "Nets", "formula": "=B2:B4" },
+    ]));
+    assert_eq!(created.status, 200, "{created:?}");
+    let send = |method: &str, path: &str, body: Value| {
+        let answer = request(service, method, &format!("/documents/shop/{path}"), Some(body.clone()));
+        assert_eq!(answer.status, 200, "{method} {path} {body}: {answer:?}");
+        answer
+    };
+    let assert_unchanged = |method: &str, path: &str, body: Value| {
+        assert_eq!(etag(&send(method, path, body.clone())), etag(&created), "{method} {path} {body}");
+    };
+
+    for rendering in ["computed", "shown", "formulas"] {
+        let mut cells = read(service, &format!("shop/values/Last%20year?as={rendering}")).json();
+        assert_unchanged("PUT", "values/Last%20year", cells.clone());
+        cells["do"] = "set_values".into();
+        assert_unchanged("POST", "commands", json!({ "commands": [cells] }));
+
+        let table = "tables/Last%20year/records";
+        let records = read(service, &format!("shop/{table}?as={rendering}")).json()["data"].take();
+        assert_eq!(records.as_array().unwrap().len(), 3);
+        assert_unchanged("PATCH", table, json!({ "records": records, "as": rendering }));
+        if rendering == "computed" {
+            assert_unchanged("PATCH", table, json!({ "records": records }));
+            assert_unchanged("PUT", table, json!({ "records": records, "key": ["Code"] }));
+        }
+    }
+
+    let structure =
+        || [read(service, "shop/charts").json(), read(service, "shop/tables").json()["names"].take()];
+    let before = structure();
+    let chart = &before[0]["data"][0];
+    let commands = json!([
+        { "do": "change_chart", "chart": chart["id"], "sheet": chart["sheet"], "kind": chart["kind"], "title": chart["title"] },
+        { "do": "define_name", "name": "Nets", "formula": before[1]["Nets"] },
+    ]);
+    send("POST", "commands", json!({ "commands": commands }));
+    assert_eq!(structure(), before);
+}
+
+#[test]
+fn writing_back_a_resource_changes_nothing() {
+    let (_stage, root) = start_fixture(&[]);
+    root.request(
+        "POST /documents",
+        json!({ "kind": "text", "id": "plan", "title": "Plan", "folder": "Trips" }),
+    );
+    root.request("POST /documents/plan/links", json!({ "role": "read", "name": "Cleo", "expires_in": "7d" }));
+    let member =
+        root.request("POST /members", json!({ "name": "Ben", "role": "write", "email": "ben@example.org" }));
+    let document = root.get("/documents/plan");
+
+    let listed = root.get("/documents")["data"][0].take();
+    assert_eq!(root.request("PATCH /documents/plan", listed), document);
+    assert_eq!(root.request("PATCH /documents/plan", document.clone()), document);
+    assert_eq!(root.request("PUT /documents/plan/sharing", document["sharing"].clone()), document);
+
+    let link = root.get("/documents/plan/links")["data"][0].take();
+    let change_link = format!("PATCH /documents/plan/links/{}", link["id"].as_str().unwrap());
+    assert_eq!(root.request(&change_link, link.clone()), link);
+
+    let member = &member["member"];
+    let change_member = format!("PATCH /members/{}", member["id"].as_str().unwrap());
+    assert_eq!(&root.request(&change_member, member.clone()), member);
+
+    // Changing a read-only field is not silently ignored.
+    assert_eq!(root.status("PATCH /documents/plan", json!({ "title": "Plan", "kind": "sheet" })), 400);
+    assert_eq!(root.status(&change_link, json!({ "role": "read", "name": "Dan" })), 400);
+}
+
+#[test]
+fn changing_metadata_does_not_modify_a_document() {
+    let (_stage, root) = start_fixture(&[]);
+    let created = root.request("POST /documents", json!({ "kind": "text", "id": "older" }));
+    root.request("POST /documents", json!({ "kind": "text", "id": "newer" }));
+    let ids = |query: &str| {
+        let list = root.get(&format!("/documents{query}"));
+        Vec::from_iter(list["data"].as_array().unwrap().iter().map(|document| document["id"].clone()))
+    };
+    let order = ids("");
+
+    for (request, body, query) in [
+        ("PATCH /documents/older", json!({ "folder": "Trips" }), "?folder=Trips"),
+        ("PATCH /documents/older", json!({ "title": "Rome" }), "?search=rome"),
+        ("PATCH /folders/Trips", json!({ "path": "Travel" }), "?folder=Travel"),
+        ("PUT /documents/older/sharing", json!({ "owner": "", "workspace": "read" }), "?folder=Travel"),
+    ] {
+        assert!(root.status(request, body) < 300, "{request}");
+        assert_eq!(root.get("/documents/older")["modified"], created["modified"], "{request}");
+        assert_eq!(ids(""), order, "{request}");
+        assert_eq!(ids(query), ["older"], "the index should have the change: {request}");
+    }
+}
