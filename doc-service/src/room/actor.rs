@@ -222,6 +222,7 @@ impl Actor {
             }
             next = if payloads.len() < ROOM_BATCH_MESSAGES { self.subscription.try_next() } else { None };
         }
+
         if !payloads.is_empty() {
             self.used_at = now;
             // A full batch means more edits are already queued.
@@ -303,15 +304,13 @@ impl Actor {
         let is_waiting =
             !self.paced.is_empty() || !self.stopping.is_empty() || self.channel_lost_at.is_some();
         let within = if is_waiting { Some(TICK) } else { self.room.max_tick_delay() };
-        let idle_at = self
-            .room
-            .participants
-            .is_empty()
-            .then(|| (self.used_at + self.context.idle_after).max(now + TICK));
-        [within.map(|within| now + within), idle_at, self.saving.ticker.next_save_at()]
-            .into_iter()
-            .flatten()
-            .min()
+        let tick_at = within.map(|within| now + within);
+        let idle_at = if self.room.participants.is_empty() {
+            Some((self.used_at + self.context.idle_after).max(now + TICK))
+        } else {
+            None
+        };
+        [tick_at, idle_at, self.saving.ticker.next_save_at()].into_iter().flatten().min()
     }
 
     async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
@@ -323,6 +322,7 @@ impl Actor {
             )));
         }
         self.room.tick(now, out);
+
         let is_unused = self.room.participants.is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
         let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_idle();
@@ -341,19 +341,28 @@ impl Actor {
     /// Performs the actions requested by the state machine, and any follow-up actions that they trigger.
     async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), RoomExit> {
         loop {
-            out.publish.drain(..).for_each(|edit| self.publications.publish(edit));
-            out.presence.drain(..).for_each(|update| self.publications.announce(update));
-            out.stateless.drain(..).for_each(|stateless| self.publications.broadcast(stateless));
+            for edit in out.publish.drain(..) {
+                self.publications.publish(edit);
+            }
+            for update in out.presence.drain(..) {
+                self.publications.announce(update);
+            }
+            for message in out.stateless.drain(..) {
+                self.publications.broadcast(message);
+            }
+
             if self.room.take_changed() {
                 self.saving.mark_modified(now);
             }
             if self.room.size.needs_measurement() {
                 self.saving.ticker.expedite(now);
             }
+
             self.publications.send_new().await?;
             if self.room.in_flight.has_unsaved() {
                 self.publications.start_save_check(self.room.in_flight.last_publication());
             }
+
             if out.broken {
                 out = Box::pin(self.reload()).await?;
                 self.reload_after = Instant::now() + RELOAD_PAUSE;

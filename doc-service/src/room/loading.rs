@@ -33,25 +33,32 @@ impl Actor {
                 MetaLookup::Nothing => (DocumentKind::Text.into(), None),
                 MetaLookup::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             };
-        let (kind, root) = (options.kind, root_document(&id));
+        let kind = options.kind;
+        let root = root_document(&id);
         if root != id
             && let MetaLookup::Document(parent) = context.catalog.find(&root).await?
         {
             holder = parent.budget_holder().map(str::to_owned);
         }
+
         let OpenedDocument { document_client, subscription, content } =
             DocumentClient::open(&context.client, &id).await?;
-        let (position, covers) = (content.position, log_position(&content));
+        let position = content.position;
+        let covers = log_position(&content);
         let weighed = load::measure(&context.memory, content).await?;
         let size =
             DocumentSize::new(context.memory.reserve_for(holder.as_deref()), weighed.state, weighed.log);
-        let (size, weight, now) = (size.map_err(RoomExit::Closed)?, weighed.weight(), Instant::now());
+        let size = size.map_err(RoomExit::Closed)?;
+        let weight = weighed.weight();
+
+        let now = Instant::now();
         let mut saving = SaveCoordinator::new(&context, covers);
         if weighed.log.bytes > 0 {
             // The log may contain updates that are not in any snapshot yet, and the service that wrote them
             // may no longer be running.
             saving.ticker.mark_dirty(now);
         }
+
         let metrics = context.metrics.clone();
         let room = match weighed.complete_state(kind) {
             Some(state) => Room::from_stored(kind, state, weighed.known.clone(), size, metrics, now),
@@ -117,7 +124,8 @@ impl Actor {
     pub(super) async fn reload(&mut self) -> Result<Effects, RoomExit> {
         self.context.metrics.rebuilt_total.inc();
         let mut content = self.document_client.load().await?;
-        let (position, covers) = (content.position, log_position(&content));
+        let position = content.position;
+        let covers = log_position(&content);
         let mut out = Effects::default();
         if let Some(state) = &content.state {
             self.room.merge_saved_state(&state.update, &mut out);
@@ -133,17 +141,21 @@ impl Actor {
             Err(_) => tracing::error!(document = %self.id, "the document became inconsistent; reloading it"),
         }
         out.broken = false;
+
         // The running save must release its memory.
         self.saving = SaveCoordinator::new(&self.context, covers);
         let weighed = load::measure(&self.context.memory, content).await?;
-        let (state, log, weight) = (weighed.state, weighed.log, weighed.weight());
+        let state = weighed.state;
+        let log = weighed.log;
+        let weight = weighed.weight();
         let document = merge(&self.context, &self.id, self.options, weight, weighed.content).await?;
         self.position = position;
         self.room.replace(document, &mut out);
         if out.broken {
             return Err(RoomExit::Closed(CloseReason::Damaged("the document is corrupt".into())));
         }
-        let (size, now) = (&mut self.room.size, Instant::now());
+        let size = &mut self.room.size;
+        let now = Instant::now();
         size.record_measurement(state, size.log(), now);
         size.add(log);
         self.saving.mark_modified(now);

@@ -53,16 +53,14 @@ pub(super) enum PublishOutcome {
 
 impl Publications {
     pub(super) fn new(document_client: DocumentClient, metrics: Arc<Metrics>) -> Publications {
-        let (edits, presence) = (FuturesUnordered::new(), FuturesUnordered::new());
-        let (edit_bytes, presence_bytes) = Default::default();
         Publications {
             document_client: Arc::new(document_client),
             metrics,
-            edits,
-            edit_bytes,
-            presence,
+            edits: FuturesUnordered::new(),
+            edit_bytes: Gauge::default(),
+            presence: FuturesUnordered::new(),
             stateless: VecDeque::new(),
-            presence_bytes,
+            presence_bytes: Gauge::default(),
             barrier: None,
         }
     }

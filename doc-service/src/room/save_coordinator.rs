@@ -54,21 +54,21 @@ pub(super) enum SaveEvent {
 impl SaveCoordinator {
     /// Sets up saving for a document whose stored state contains the log up to `covers`.
     pub(super) fn new(context: &Context, covers: LogId) -> SaveCoordinator {
-        let (is_modified, was_modified, doubts_log, has_saved_last, running) = Default::default();
         SaveCoordinator {
             ticker: Ticker::new(context.schedule.clone()),
             covers,
-            is_modified,
-            was_modified,
-            doubts_log,
-            has_saved_last,
-            running,
+            is_modified: false,
+            was_modified: false,
+            doubts_log: false,
+            has_saved_last: false,
+            running: None,
         }
     }
 
     /// Records an edit.
     pub(super) fn mark_modified(&mut self, now: Instant) {
-        (self.is_modified, self.was_modified) = (true, true);
+        self.is_modified = true;
+        self.was_modified = true;
         self.ticker.mark_dirty(now);
     }
 
@@ -118,11 +118,15 @@ impl Actor {
         if !starts {
             return Ok(());
         }
+
         self.load().await?;
         self.saving.has_saved_last = false;
         self.room.unlogged.begin_save();
         let doubts_log = std::mem::take(&mut self.saving.doubts_log);
+        let state =
+            if doubts_log || is_last { StateRequirement::Urgent } else { self.room.size.state_requirement() };
         let has_clients = !is_last && !self.room.participants.is_empty();
+
         let (room, asks) = mpsc::channel(1);
         let mut job = SaveJob {
             context: self.context.clone(),
@@ -133,11 +137,7 @@ impl Actor {
             stored_bytes: self.room.size.stored_bytes(),
             covers: self.saving.covers,
             position: self.position,
-            state: if doubts_log || is_last {
-                StateRequirement::Urgent
-            } else {
-                self.room.size.state_requirement()
-            },
+            state,
             is_modified: std::mem::take(&mut self.saving.is_modified),
             doubts_log,
             is_last,
@@ -202,6 +202,7 @@ impl Actor {
         if self.room.size.weight() <= memory::QUICK_BYTES_MAX {
             return Ok(Capture::from_document(&mut self.room.document, with_state).ok());
         }
+
         let mut document = self.room.take_document();
         let reading = move || (Capture::from_document(&mut document, with_state).ok(), document);
         let (capture, document) = Box::pin(memory::run_or_offload(self.room.size.weight(), reading)).await?;

@@ -92,10 +92,12 @@ impl Admission {
         if is_full {
             state.evict();
         }
-        let (network, number) = (network_prefix(peer), state.last + 1);
+        let network = network_prefix(peer);
+        let number = state.last + 1;
         let (evict, evicted) = watch::channel(false);
         state.strangers.entry(network).or_default().insert(number, evict);
-        (state.last, state.stranger_count) = (number, state.stranger_count + 1);
+        state.last = number;
+        state.stranger_count += 1;
         let status = Mutex::new(Status::Stranger);
         (Ticket { admission: Arc::clone(self), network, number, evicted, status }, is_full)
     }
@@ -148,7 +150,8 @@ impl Ticket {
         if matches!(*status, Status::Admitted(_)) {
             return Ok(());
         }
-        let (budget, mut state) = (self.admission.budget, self.admission.state.lock());
+        let budget = self.admission.budget;
+        let mut state = self.admission.state.lock();
         if holder.as_ref().and_then(|holder| state.persons.get(holder)) >= Some(&budget.per_person) {
             return Err(CloseReason::Full("connections using your link or token"));
         }
@@ -208,7 +211,8 @@ mod tests {
     fn connection_flood_does_not_evict_clients_on_other_networks() {
         let admission = admission();
         let arrive = |peer: &str| admission.register(peer.parse().unwrap()).0;
-        let (slow, admitted) = (arrive("192.0.2.1"), arrive("2001:db8::1"));
+        let slow = arrive("192.0.2.1");
+        let admitted = arrive("2001:db8::1");
         admitted.admit(None).unwrap();
         let flood: Vec<Ticket> = (0..10).map(|host| arrive(&format!("2001:db8::{host}"))).collect();
         assert!(!is_evicted(&slow) && !is_evicted(&admitted));
@@ -226,7 +230,8 @@ mod tests {
             let (ticket, _) = admission.register([127, 0, 0, 1].into());
             ticket.admit(Some(holder.to_owned())).map(|()| ticket).map_err(|reason| reason.to_string())
         };
-        let (first, _second) = (admit("ana").unwrap(), admit("ana").unwrap());
+        let first = admit("ana").unwrap();
+        let _second = admit("ana").unwrap();
         assert!(admit("ana").unwrap_err().contains("using your link"));
         let _ben = admit("ben").unwrap();
         assert!(admit("cleo").unwrap_err().starts_with("too many connections,"));

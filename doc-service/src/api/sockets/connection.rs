@@ -206,7 +206,8 @@ impl ConnectionState {
         }
         self.check_permission()?;
         // The room retains this copy. A slice would pin the whole socket read buffer.
-        let (update, saves) = (Bytes::copy_from_slice(update), facts.state_vector());
+        let update = Bytes::copy_from_slice(update);
+        let saves = facts.state_vector();
         Ok(Some(ValidatedEdit { update, saves, weight_behind: 0 }))
     }
 
@@ -326,7 +327,8 @@ mod tests {
             (vec![9, 1, 2, 3], "type 9"),
         ];
         for (message, words) in bad {
-            let (now, mut seen) = (Instant::now(), Vec::new());
+            let now = Instant::now();
+            let mut seen = Vec::new();
             let mut connection = ConnectionState::new(WRITER, None, now);
             for _ in 0..2 {
                 connection.on_binary(&message.clone().into(), now, &mut |output| seen.push(output));
@@ -359,7 +361,8 @@ mod tests {
 
     #[test]
     fn awareness_uses_name_from_token() {
-        let (now, mut seen) = (Instant::now(), Vec::new());
+        let now = Instant::now();
+        let mut seen = Vec::new();
         let ben = Identity { name: Some("Ben".into()), id: None };
         let state = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let lie = Message::Awareness(&state(r#"{"user":{"name":"Boss"}}"#)).encode();
@@ -398,7 +401,8 @@ mod tests {
 
     #[test]
     fn throttled_client_receives_keepalives_without_ticks() {
-        let (start, mut seen) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut seen = Vec::new();
         let mut connection = ConnectionState::new(WRITER, None, start);
         let edit = Message::Update(LETTER).encode().into();
         while !matches!(seen.last(), Some(Output::Wait(_))) {

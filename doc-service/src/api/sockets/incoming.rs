@@ -98,20 +98,18 @@ pub(super) enum PermitState {
 impl InboundLimiter {
     /// Creates a connection's counters. `places` is the permit pool for large messages.
     pub fn new(ticket: Ticket, places: PermitPool, peer: IpAddr) -> InboundLimiter {
-        let (behind, received, looked_at, waits, permissions) = Default::default();
-        let (handled, stranger_until) = (AtomicU64::new(NO_MESSAGES), AtomicU64::new(u64::MAX));
         InboundLimiter {
             ticket,
             socket: OnceLock::new(),
             peer,
-            behind,
+            behind: Mutex::default(),
             places,
-            received,
-            handled,
-            looked_at,
-            waits,
-            stranger_until,
-            permissions,
+            received: Arc::default(),
+            handled: AtomicU64::new(NO_MESSAGES),
+            looked_at: AtomicU64::new(0),
+            waits: AtomicBool::new(false),
+            stranger_until: AtomicU64::new(u64::MAX),
+            permissions: Mutex::default(),
         }
     }
 
@@ -212,6 +210,7 @@ impl InboundLimiter {
         if received > self.stranger_until.load(Ordering::Relaxed) {
             return refuse(CloseReason::TooBig("the data sent before authentication", STRANGER_BYTES_MAX));
         }
+
         let unhandled = received.saturating_sub(self.handled.load(Ordering::Relaxed));
         if unhandled <= LONG_MESSAGE_BYTES_MIN as u64 {
             if !matches!(state, PermitState::None) {
@@ -220,12 +219,14 @@ impl InboundLimiter {
             }
             return Poll::Ready(Ok(()));
         }
+
         let writer =
-            self.permissions.lock().iter().find(|right| right.can_write()).map(|it| it.holder.clone());
+            self.permissions.lock().iter().find(|grant| grant.can_write()).map(|grant| grant.holder.clone());
         let Some(holder) = writer else {
             *state = PermitState::None;
             return refuse(CloseReason::ReadOnly);
         };
+
         loop {
             match state {
                 // The connection reads at least once per tick.
@@ -237,7 +238,8 @@ impl InboundLimiter {
                 }
                 PermitState::Taken { .. } => return Poll::Ready(Ok(())),
                 PermitState::None => {
-                    let (places, holder) = (self.places.clone(), holder.clone());
+                    let places = self.places.clone();
+                    let holder = holder.clone();
                     *state = PermitState::Awaited(async move { places.acquire(holder).await }.boxed());
                     self.waits.store(true, Ordering::Relaxed);
                 }
@@ -295,10 +297,8 @@ pub(super) mod tests {
 
     impl Client {
         fn new(places: &PermitPool, holder: &str) -> Client {
-            let (incoming, role) = (
-                InboundLimiter { places: places.clone(), ..unauthenticated() },
-                watch::Sender::new(AccessRole::Write),
-            );
+            let incoming = InboundLimiter { places: places.clone(), ..unauthenticated() };
+            let role = watch::Sender::new(AccessRole::Write);
             incoming.begin_websocket();
             incoming
                 .add_grant(DocumentGrant { holder: Some(holder.to_owned().into()), role: role.subscribe() })
@@ -375,7 +375,8 @@ pub(super) mod tests {
 
     #[test]
     fn unauthenticated_client_has_a_low_byte_limit() {
-        let (stranger, mut state) = (unauthenticated(), PermitState::None);
+        let stranger = unauthenticated();
+        let mut state = PermitState::None;
         assert_eq!(
             receive(&stranger, &mut state, 100 * LONG_MESSAGE_BYTES_MIN),
             Ok(true),

@@ -47,7 +47,8 @@ pub async fn serve(
                 let _ = socket.set_nodelay(true);
                 let (ticket, has_evicted) = admission.register(peer.ip());
                 let incoming = Arc::new(InboundLimiter::new(ticket, long_messages.clone(), peer.ip()));
-                let (certificate, router) = (certificate.clone(), router.clone());
+                let certificate = certificate.clone();
+                let router = router.clone();
                 connections.spawn(async move {
                     tokio::select! {
                         biased;

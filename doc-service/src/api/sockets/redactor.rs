@@ -49,6 +49,7 @@ impl Redactor {
         if self.is_unnecessary() {
             return Ok(());
         }
+
         frames.retain(|frame| is_sync_reply(frame).is_none());
         let RedactedState { generation, state, changes, .. } = self.current().await.map_err(unavailable)?;
         let message = match self.sent.replace(generation) {
@@ -63,13 +64,15 @@ impl Redactor {
 
     /// Returns a state that includes all edits that the room has relayed so far.
     async fn current(&mut self) -> Result<RedactedState, CatalogError> {
-        let (asked_at, states) = (Instant::now(), &self.service.redacted_states);
+        let asked_at = Instant::now();
+        let states = &self.service.redacted_states;
         let mut shared = self.shared.get_or_insert_with(|| states.get(&self.id)).lock().await;
         let earlier = match shared.clone() {
             Some(known) if known.read_at > asked_at => return Ok(known),
             earlier => earlier,
         };
-        sleep_until(earlier.as_ref().map_or(asked_at, |it| it.next_at)).await;
+        sleep_until(earlier.as_ref().map_or(asked_at, |earlier| earlier.next_at)).await;
+
         let read_at = Instant::now();
         let redacted = self.service.export(&self.id, move |document| {
             let state = without_deleted(document.kind, document.update, Redaction::Placeholder)?;

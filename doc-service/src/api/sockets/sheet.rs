@@ -44,7 +44,8 @@ pub async fn serve(
     pulse: HeartbeatMode,
     page: Option<u64>,
 ) {
-    let (came_at, id) = (Instant::now(), authorization.document());
+    let came_at = Instant::now();
+    let id = authorization.document();
     let (mut sink, mut stream) = socket.split();
     let mut connection = replicas.pages.connect(page);
     let permit = match replicas.service().auth.quotas.acquire(authorization.claims(), Some(id)) {

@@ -83,6 +83,7 @@ pub async fn serve(
     if wishes.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
         return;
     }
+
     let extras = if wishes.echo { Extras::Echo } else { Extras::None };
     let outbox = Outbox::with_extras(extras, incoming.bytes_received());
     let id = authorization.document();
@@ -99,6 +100,7 @@ pub async fn serve(
     member.request(RoomRequest::Author(authorization.claims().author().into())).await;
     service.metrics.clients.inc();
     service.metrics.connections_total.inc();
+
     // Reads and writes concurrently. There is no close reason if the client left.
     let reason = tokio::select! {
         biased;
@@ -108,6 +110,7 @@ pub async fn serve(
         never = notify_access_changes(&outbox, &authorization, changes) => match never {},
         reason = read(&service, incoming, &outbox, &member, &mut stream, &authorization) => reason,
     };
+
     // Stops direct writes, which must not outlast the client's access.
     outbox.close(CloseReason::GoingAway);
     member.leave(Some(permit)).await;
@@ -255,7 +258,10 @@ pub(super) async fn execute(
             Output::Ask(question) => {
                 Box::pin(authorization.throttle()).await;
                 let took = Box::pin(query_room(member, question, outbox)).await;
-                is_open = took.inspect(|took| connection.on_query_done(*took, Instant::now())).is_some();
+                match took {
+                    Some(took) => connection.on_query_done(took, Instant::now()),
+                    None => is_open = false,
+                }
             }
             Output::Cut { update, is_answer } => is_open = member.send_in_chunks(update, is_answer).await?,
             Output::Send(message) => _ = outbox.push(&[message]),
@@ -311,6 +317,7 @@ async fn write(
         {
             return Some(reason);
         }
+
         // The socket (`linger`) closes clients that stop reading for too long.
         let written = async {
             let mut bytes = 0;
@@ -350,6 +357,7 @@ pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Byt
         Ok(protocol::Message::Update(update)) => (message.slice_ref(update), false),
         _ => return Box::new([message].into_iter()),
     };
+
     let cut =
         task::spawn_blocking(move || UpdateChunks::new(update, UpdateLimits::DOCUMENT, PIECE_BYTES)).await;
     let Ok(Ok(pieces)) = cut else { return Box::new([message].into_iter()) };
@@ -358,9 +366,10 @@ pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Byt
         let piece = pieces.next()?;
         // A reply to sync step 1 tells the client that the sync is complete, so only the last chunk is sent
         // as a reply.
-        let message = match is_answer && pieces.peek().is_none() {
-            true => protocol::Message::SyncStep2(&piece).encode(),
-            false => protocol::Message::Update(&piece).encode(),
+        let message = if is_answer && pieces.peek().is_none() {
+            protocol::Message::SyncStep2(&piece).encode()
+        } else {
+            protocol::Message::Update(&piece).encode()
         };
         Some(message.into())
     }))

@@ -104,21 +104,28 @@ pub(super) fn hunks_until(before: &str, after: &str, deadline: Instant) -> Vec<H
     let (head, tail) = common_affixes(before, after);
     let head = before[..head].trim_end_matches(|letter: char| !letter.is_whitespace()).len();
     let tail = before[before.len() - tail..].trim_start_matches(|letter: char| !letter.is_whitespace()).len();
-    let (mut old, mut new) = (&before[head..before.len() - tail], &after[head..after.len() - tail]);
+    let mut old = &before[head..before.len() - tail];
+    let mut new = &after[head..after.len() - tail];
     if old.is_empty() || old.len() + new.len() > DIFF_BYTES_MAX {
         return replacement_hunk(head, old, new).into_iter().collect();
     }
-    let (old_words, new_words) = (words(old), words(new));
-    let (mut at, mut found) = (head, Vec::new());
+
+    let old_words = words(old);
+    let new_words = words(new);
+    let bytes = |words: &[&str]| words.iter().map(|word| word.len()).sum();
+    let mut at = head;
+    let mut found = Vec::new();
     for operation in diff(&old_words, &new_words, deadline) {
-        let bytes = |words: &[&str]| words.iter().map(|word| word.len()).sum();
-        let (gone, came);
-        (gone, old) = old.split_at(bytes(old_words.get(operation.old_range()).unwrap_or_default()));
-        (came, new) = new.split_at(bytes(new_words.get(operation.new_range()).unwrap_or_default()));
+        let old_bytes = bytes(old_words.get(operation.old_range()).unwrap_or_default());
+        let new_bytes = bytes(new_words.get(operation.new_range()).unwrap_or_default());
+        let (removed, old_rest) = old.split_at(old_bytes);
+        let (added, new_rest) = new.split_at(new_bytes);
         if operation.tag() != DiffTag::Equal {
-            found.extend(replacement_hunk(at, gone, came));
+            found.extend(replacement_hunk(at, removed, added));
         }
-        at += came.len();
+        at += added.len();
+        old = old_rest;
+        new = new_rest;
     }
     found
 }
@@ -145,10 +152,13 @@ pub(super) fn diff(old: &[&str], new: &[&str], deadline: Instant) -> Vec<DiffOp>
 }
 
 /// Returns the hunk for a replacement, excluding the common prefix and suffix.
-fn replacement_hunk(at: usize, gone: &str, came: &str) -> Option<Hunk> {
-    let (head, tail) = common_affixes(gone, came);
-    let deleted = gone[head..gone.len() - tail].to_owned();
-    (gone != came).then(|| Hunk { at: at + head, inserted: came.len() - head - tail, deleted })
+fn replacement_hunk(at: usize, removed: &str, added: &str) -> Option<Hunk> {
+    if removed == added {
+        return None;
+    }
+    let (head, tail) = common_affixes(removed, added);
+    let deleted = removed[head..removed.len() - tail].to_owned();
+    Some(Hunk { at: at + head, inserted: added.len() - head - tail, deleted })
 }
 
 #[cfg(test)]

@@ -75,18 +75,16 @@ pub async fn ingest(
         if found == MetaLookup::Deleted || !stored.has_external_write().await? {
             return Ok(found);
         }
+
         let is_new = found == MetaLookup::Nothing;
         let meta = match found {
             MetaLookup::Document(meta) => meta,
             MetaLookup::Nothing | MetaLookup::Deleted => catalog.implicit_meta(id).await?,
         };
         if stored.readable().as_error().is_some() {
-            client
-                .transaction(
-                    id.snapshot_key(),
-                    [rejection_commands(id, "the value is not a string"), set_missing_fields(&meta)].concat(),
-                )
-                .await?;
+            let mut commands = rejection_commands(id, "the value is not a string");
+            commands.extend(set_missing_fields(&meta));
+            client.transaction(id.snapshot_key(), commands).await?;
         } else if try_ingest(client, memory, &meta, &stored).await? {
             if is_new {
                 catalog.webhooks.notify(EventType::Created, Subject::new(&meta, None)).await;
@@ -133,11 +131,13 @@ async fn try_ingest(
         weight_left: memory.document_limit().saturating_sub(weight),
         now_ms: now_ms(),
     };
+
     let permit = memory.reserve_copy(weight + value.written.len() * MERGE_BYTES_PER_BYTE).await?;
     let merging = task::spawn_blocking(move || {
         let _permit = permit;
         value.merge()
     });
+
     let mut commands = Vec::new();
     match merging.await.map_err(CatalogError::corrupt)? {
         Ok(MergedValue { edits, text, changes }) => {
@@ -222,6 +222,7 @@ impl ForeignValue {
                 restored,
             ));
         }
+
         let current = export::readable_snapshot(&document).map_err(|_| refused(DAMAGED, None))?;
         let overwritten = self.overwritten.as_deref().unwrap_or(&current);
         self.merge_text(document, &current, overwritten)
@@ -242,27 +243,28 @@ impl ForeignValue {
         if TextDocument::from_document(document).map_err(|_| DAMAGED)?.visible().to_string() != current {
             return Err("the write would discard some of the document's content");
         }
+
         let typed = SnapshotDiff::from_typing(overwritten, current, self.now_ms);
         let changes = [std::slice::from_ref(&typed), &self.changes].concat();
-        let (is_edited, now_ms) = (!self.later.is_empty(), self.now_ms);
-        let (text, hunks) = ExternalWrite {
+        let write = ExternalWrite {
             text: &normalize_newlines(written),
             current,
             changes: &changes,
-            is_edited,
-            now_ms,
-        }
-        .merge();
-        let set = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
+            is_edited: !self.later.is_empty(),
+            now_ms: self.now_ms,
+        };
+        let (text, hunks) = write.merge();
+        let set = SnapshotDiff { at_ms: self.now_ms, is_set: true, bytes: text.len(), hunks };
+
         let mut edits = Vec::new();
         if !set.hunks.is_empty() {
             // The client id depends on the merge result, and a document's client id cannot be changed after
             // loading.
             let client = client_id(&known, current, &text, &set.hunks);
-            let update = self
-                .load_text(client)
-                .and_then(|mut it| update(&mut it, &text, &set.hunks))
-                .ok_or(DAMAGED)?;
+            let mut document = self.load_text(client).ok_or(DAMAGED)?;
+            let update = update(&mut document, &text, &set.hunks).ok_or(DAMAGED)?;
+            drop(document);
+
             let (weight, _) = Update::measure(&update).map_err(|_| TOO_LONG)?;
             if text.len() > current.len() && weight.growth() > self.weight_left {
                 return Err(TOO_LONG);
@@ -279,20 +281,28 @@ impl ForeignValue {
     /// Yjs merges `edit` with the later edits by characters. If that garbles a word that both have changed,
     /// returns a second edit that restores both versions.
     fn repair(&self, before: &str, after: &str, edit: &[u8]) -> Option<Vec<u8>> {
-        let later: Vec<&[u8]> = self.later.iter().map(|it| &it[..]).collect();
-        later.first()?;
+        if self.later.is_empty() {
+            return None;
+        }
+        let later: Vec<&[u8]> = self.later.iter().map(|update| &update[..]).collect();
         let mut document = self.load_text(READ_ONLY_CLIENT)?;
         document.apply(&later);
         let typed = document.visible().to_string();
         document.apply(&[edit]);
-        let (mixed, merged) =
-            (document.visible().to_string(), three_way::merge(before, &typed, after, OnConflict::KeepBoth));
-        let [found, wanted] = [&mixed, &merged.text].map(|text| BTreeSet::from_iter(three_way::words(text)));
+        let mixed = document.visible().to_string();
+
+        let merged = three_way::merge(before, &typed, after, OnConflict::KeepBoth);
+        let found = BTreeSet::from_iter(three_way::words(&mixed));
+        let wanted = BTreeSet::from_iter(three_way::words(&merged.text));
         // After a failover, the later edits may include this one.
         let is_garbled = !merged.conflicts.is_empty() && mixed != typed && found != wanted;
-        let hunks = is_garbled.then(|| changes::hunks(&mixed, &merged.text))?;
-        let mut document =
-            self.load_text(client_id(&[edit, &later.concat()].concat(), &mixed, &merged.text, &hunks))?;
+        if !is_garbled {
+            return None;
+        }
+
+        let hunks = changes::hunks(&mixed, &merged.text);
+        let client = client_id(&[edit, &later.concat()].concat(), &mixed, &merged.text, &hunks);
+        let mut document = self.load_text(client)?;
         document.apply(&[&later[..], &[edit]].concat());
         update(&mut document, &merged.text, &hunks)
     }
@@ -302,9 +312,8 @@ impl ForeignValue {
     }
 
     fn load(&self, client: ClientId) -> Option<Document> {
-        load::merge_with_client_id(self.kind.into(), client, self.content.clone())
-            .ok()
-            .map(|loaded| loaded.document)
+        let loaded = load::merge_with_client_id(self.kind.into(), client, self.content.clone()).ok()?;
+        Some(loaded.document)
     }
 }
 
@@ -312,9 +321,9 @@ impl ForeignValue {
 fn client_id(known: &[u8], before: &str, after: &str, hunks: &[Hunk]) -> ClientId {
     let mut hash = Sha1::new().chain_update(known).chain_update(before).chain_update(after);
     for hunk in hunks {
-        [hunk.at, hunk.inserted, hunk.deleted.len()]
-            .iter()
-            .for_each(|number| hash.update(number.to_le_bytes()));
+        for number in [hunk.at, hunk.inserted, hunk.deleted.len()] {
+            hash.update(number.to_le_bytes());
+        }
     }
     let number = hash.finalize().iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte));
     (number % FIRST_RESERVED_CLIENT).max(READ_ONLY_CLIENT + 1)
@@ -325,7 +334,8 @@ fn client_id(known: &[u8], before: &str, after: &str, hunks: &[Hunk]) -> ClientI
 pub(crate) fn update(document: &mut TextDocument, text: &str, hunks: &[Hunk]) -> Option<Vec<u8>> {
     let mut updates = Vec::new();
     for hunk in hunks {
-        let (at, deleted) = (document.visible().byte_to_scalar(hunk.at), hunk.deleted.chars().count());
+        let at = document.visible().byte_to_scalar(hunk.at);
+        let deleted = hunk.deleted.chars().count();
         updates.extend(document.splice(at, deleted, text.get(hunk.at..hunk.at + hunk.inserted)?, 0).ok()?);
     }
     yrs::merge_updates_v1(updates.iter().map(Vec::as_slice)).ok()

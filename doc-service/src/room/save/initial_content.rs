@@ -57,17 +57,21 @@ impl InitialContent {
     /// Fails if the id is already in use or the cluster request fails. In either case, no document is
     /// created.
     pub async fn create(self, catalog: &Catalog, meta: &Meta, position: LogId) -> Result<(), CatalogError> {
-        let (id, client) = (&meta.id, catalog.client());
+        let id = &meta.id;
+        let client = catalog.client();
         let mut commands =
             vec![Command::new("SET").key(id.state_key()).arg(StoredState::encode(position, &self.state))];
-        commands.extend(
-            self.readable.iter().flat_map(|text| snapshot::write(id, meta.kind, text, position, true)),
-        );
+        if let Some(text) = &self.readable {
+            commands.extend(snapshot::write(id, meta.kind, text, position, true));
+        }
         commands.push(Command::new("HSET").key(id.meta_key()).arg("bytes").arg(self.state.len().to_string()));
         let log = DocumentClient::new(client, id);
         // Readers skip log entries up to `position`, which may be ahead of this node's clock.
-        commands.extend((position > LogId::START).then(|| log.log_command_at(position, &[0, 0])));
+        if position > LogId::START {
+            commands.push(log.log_command_at(position, &[0, 0]));
+        }
         catalog.insert(meta, commands).await?;
+
         let saved = async {
             // Once a later edit is saved, all earlier writes on the same primary are saved too. However, the
             // primary may have changed in between.

@@ -168,6 +168,14 @@ pub enum SaveOutcome {
     Failed(String),
 }
 
+/// The result of a save's first round trip.
+struct FirstRead {
+    stored: StoredKeys,
+    /// The rest of the log, if it was requested and fits in one page.
+    tail: Option<CatchUp>,
+    has_lease: bool,
+}
+
 enum SaveAbort {
     Saved(SaveOutcome),
     Again,
@@ -203,13 +211,7 @@ impl SaveJob {
     async fn attempt(&mut self) -> Result<SaveOutcome, SaveAbort> {
         // Read the keys before the log, so that the room receives every edit that the keys reflect.
         let log = DocumentClient::new(&self.context.client, &self.id);
-        let mut reads = lease::acquire(&self.id, &self.context.holder);
-        // Most saves only need the latest entries, which they read in the same round trip.
-        let reads_tail = self.state == StateRequirement::None && self.covers <= self.position;
-        reads.extend(reads_tail.then(|| log.page_command(self.position)));
-        let (stored, mut replies) = StoredKeys::read(&self.context.client, &self.id, reads).await?;
-        let tail = replies.pop_if(|_| reads_tail).and_then(|page| CatchUp::from_page(page, self.position));
-        let has_lease = lease::is_held(&replies, &self.context.holder);
+        let FirstRead { stored, tail, has_lease } = self.read_keys(&log).await?;
         let found = stored.metadata();
         match &found {
             MetaLookup::Deleted => return Ok(SaveOutcome::Deleted),
@@ -220,9 +222,11 @@ impl SaveJob {
             Box::pin(external_write::ingest(&self.context.catalog, &self.context.memory, &self.id)).await?;
             return Err(SaveAbort::Again);
         }
+
         let with_state =
             self.state == StateRequirement::Urgent || (has_lease && self.state == StateRequirement::Wanted);
-        let (read_from, announced) = (self.position, stored.announced_position());
+        let read_from = self.position;
+        let announced = stored.announced_position();
         let mut trimmed = self.catch_up(&log, &stored, tail, with_state).await?;
         if self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
@@ -235,22 +239,20 @@ impl SaveJob {
         if !with_state && !has_lease {
             return Ok(SaveOutcome::ByAnother);
         }
+
         let is_sheet = self.options.kind == DocumentKind::Sheet;
-        let permit =
-            self.context.memory.reserve_copy(if with_state || is_sheet { self.weight } else { 0 }).await?;
-        // An open replica already has the cells, which the room would have to decode one by one.
-        let live = if is_sheet && !with_state { self.replica_state(ReplicaUse::IfOpen).await } else { None };
-        let Capture { content, state } = match live {
-            Some(live) => Capture { content: Content::Sheet(Box::new(live)), state: None },
-            None => self.request(|reply| SaveRequest::Capture { with_state, reply }).await?,
-        };
+        let copy_bytes = if with_state || is_sheet { self.weight } else { 0 };
+        let permit = self.context.memory.reserve_copy(copy_bytes).await?;
+        let Capture { content, state } = self.capture(with_state).await?;
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
-        let (mut size, mut is_upload_due) = (None, false);
+
+        let mut size = None;
+        let mut is_upload_due = false;
         if let Some(state) = state {
             if let Some(history) = &self.context.history {
-                let (keep, is_due) =
+                let (archive, is_due) =
                     history.archive_commands(&self.id, &trimmed, self.position, &state.update);
-                commands.extend(keep);
+                commands.extend(archive);
                 is_upload_due = is_due;
             }
             if self.doubts_log {
@@ -263,21 +265,24 @@ impl SaveJob {
             size = Some(written);
         }
         drop(permit);
+
         let (meta, is_new) = match found {
             MetaLookup::Document(meta) if meta.created > 0 => (meta, false),
             // Create the metadata for an implicitly created document.
-            _ => (
-                Meta { kind: self.options.kind, ..self.context.catalog.implicit_meta(&self.id).await? },
-                true,
-            ),
+            _ => {
+                let implicit = self.context.catalog.implicit_meta(&self.id).await?;
+                (Meta { kind: self.options.kind, ..implicit }, true)
+            }
         };
         if is_new {
             commands.extend(set_missing_fields(&meta));
         }
+
         // The room may have loaded edits that their own service could not announce.
-        let mut edits = match announced < read_from && !with_state {
-            true => Box::pin(log.read_log_since(announced)).await?.entries,
-            false => trimmed.entries,
+        let mut edits = if announced < read_from && !with_state {
+            Box::pin(log.read_log_since(announced)).await?.entries
+        } else {
+            trimmed.entries
         };
         edits.retain(|entry| entry.id > announced && is_edit(&entry.update));
         let is_modified = is_new || self.is_modified || differs || !edits.is_empty();
@@ -285,34 +290,47 @@ impl SaveJob {
         if is_modified {
             commands.push(self.record_modified(&meta, &edits).await?);
         }
-        commands.extend(match (has_lease, self.is_last) {
-            (false, _) => None,
-            (true, false) => Some(lease::renew(&self.id, &self.context.holder)),
-            (true, true) => Some(lease::release(&self.id)),
-        });
+
+        if has_lease && self.is_last {
+            commands.push(lease::release(&self.id));
+        } else if has_lease {
+            commands.push(lease::renew(&self.id, &self.context.holder));
+        }
         if !stored.replace(&self.context.client, commands).await? {
             // Another service has saved, another client has written the text, or the title has changed.
             return Err(SaveAbort::Again);
         }
-        if is_modified && self.is_last {
-            // The service may be about to exit.
-            ChangeTopic::List(&meta.workspace).publish(&self.context.client);
-        } else if is_modified {
-            self.context.list_changes.announce(&self.context.client, &meta.workspace);
+
+        if is_modified {
+            self.announce_list_change(&meta);
         }
         if is_new {
             let author = edits.first().and_then(|entry| Author::decode(&entry.author));
             self.context.catalog.webhooks.notify(EventType::Created, Subject::new(&meta, author)).await;
         }
-        self.context
-            .history
-            .iter()
-            .filter(|_| is_upload_due)
-            .for_each(|history| history.schedule_upload(&self.id));
+        if is_upload_due && let Some(history) = &self.context.history {
+            history.schedule_upload(&self.id);
+        }
         if with_state {
             self.covers = self.position;
         }
         Ok(SaveOutcome::Written(size))
+    }
+
+    /// Reads the stored keys and tries to acquire the lease, in one round trip.
+    async fn read_keys(&self, log: &DocumentClient) -> Result<FirstRead, ClientError> {
+        let mut reads = lease::acquire(&self.id, &self.context.holder);
+        // Most saves only need the latest entries, which they read in the same round trip.
+        let reads_tail = self.state == StateRequirement::None && self.covers <= self.position;
+        if reads_tail {
+            reads.push(log.page_command(self.position));
+        }
+
+        let (stored, mut replies) = StoredKeys::read(&self.context.client, &self.id, reads).await?;
+        let page = if reads_tail { replies.pop() } else { None };
+        let tail = page.and_then(|page| CatchUp::from_page(page, self.position));
+        let has_lease = lease::is_held(&replies, &self.context.holder);
+        Ok(FirstRead { stored, tail, has_lease })
     }
 
     /// Sends the room any stored state and log entries that it may be missing. Returns the data that a new
@@ -345,6 +363,7 @@ impl SaveJob {
         if rustidocs_runtime::sim::trigger_bug("blind-snapshot-overwrite") {
             (content.state, content.entries) = (None, Vec::new());
         }
+
         if let Some(StoredState { covers, update }) = content.state {
             self.request(|reply| SaveRequest::MergeState(update, reply)).await?;
             self.covers = covers;
@@ -353,10 +372,23 @@ impl SaveJob {
             self.request(|reply| SaveRequest::Merge(entries.to_vec(), reply)).await?;
         }
         self.position = content.position;
-        let (progress, entries) = (stored.history_end(), content.entries);
-        let begins = with_state && self.context.history.is_some() && progress.is_none();
-        let old_state = if begins { log.load_state().await?.map(|state| state.update) } else { None };
-        Ok(TrimmedLog { from: covers, progress, old_state, entries, has_unlogged: false })
+
+        let progress = stored.history_end();
+        let begins_history = with_state && self.context.history.is_some() && progress.is_none();
+        let old_state = if begins_history { log.load_state().await?.map(|state| state.update) } else { None };
+        Ok(TrimmedLog { from: covers, progress, old_state, entries: content.entries, has_unlogged: false })
+    }
+
+    /// Copies the document's content.
+    async fn capture(&self, with_state: bool) -> Result<Capture, SaveAbort> {
+        // An open replica already has the cells, which the room would have to decode one by one.
+        if self.options.kind == DocumentKind::Sheet
+            && !with_state
+            && let Some(live) = self.replica_state(ReplicaUse::IfOpen).await
+        {
+            return Ok(Capture { content: Content::Sheet(Box::new(live)), state: None });
+        }
+        self.request(|reply| SaveRequest::Capture { with_state, reply }).await
     }
 
     /// Builds the commands that write the snapshot. Also returns whether it differs from the stored one.
@@ -366,23 +398,24 @@ impl SaveJob {
         content: Content,
         with_state: bool,
     ) -> Result<(Vec<Command>, bool), SaveAbort> {
-        let (id, kind, shows, old) =
-            (self.id.clone(), self.options.kind, self.position, stored.readable().clone());
+        let id = self.id.clone();
+        let kind = self.options.kind;
+        let shows = self.position;
+        let old = stored.readable().clone();
         let readable = match content {
             Content::Text(text) => text,
             Content::Sheet(workbook) => match self.csv(*workbook).await {
                 Ok(Ok(csv)) => csv,
                 // Keep the older snapshot.
                 Ok(Err(ExportError::NotComputed)) => {
-                    return Ok((
-                        old.is_null().then(|| snapshot::mark_absent(&id)).into_iter().collect(),
-                        false,
-                    ));
+                    let commands = if old.is_null() { vec![snapshot::mark_absent(&id)] } else { Vec::new() };
+                    return Ok((commands, false));
                 }
                 Ok(Err(error)) => return Err(SaveAbort::Saved(SaveOutcome::Damaged(error.to_string()))),
                 Err(panicked) => return Err(SaveAbort::Saved(SaveOutcome::Damaged(panicked.to_string()))),
             },
         };
+
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
         // A word diff takes about as long as loading a document of this size.
         let writing = memory::run_or_offload(bytes * 8, move || {
@@ -402,7 +435,10 @@ impl SaveJob {
     /// Returns a workbook snapshot that is at least as recent as the capture. Prefers the replica's values,
     /// because the replica only recalculates what has changed.
     async fn csv(&self, captured: WorkbookState) -> Result<Result<String, ExportError>, task::JoinError> {
-        let check = move || (captured.checkpoint.is_none() && has_formulas(&captured.workbook), captured);
+        let check = move || {
+            let needs_values = captured.checkpoint.is_none() && has_formulas(&captured.workbook);
+            (needs_values, captured)
+        };
         let (needs_values, captured) = task::spawn_blocking(check).await?;
         let live = if needs_values { self.replica_state(ReplicaUse::Open).await } else { None };
         task::spawn_blocking(move || live.unwrap_or(captured).readable_snapshot()).await
@@ -410,6 +446,9 @@ impl SaveJob {
 
     /// Returns the replica's workbook once it has the same revision as the room.
     async fn replica_state(&self, usage: ReplicaUse) -> Option<WorkbookState> {
+        if !self.has_clients {
+            return None;
+        }
         let matching = async {
             for pause_ms in REPLICA_PAUSES_MS {
                 sleep(Duration::from_millis(pause_ms)).await;
@@ -420,20 +459,25 @@ impl SaveJob {
             }
             None
         };
-        if self.has_clients { timeout(REPLICA_DEADLINE, matching).await.ok()? } else { None }
+        timeout(REPLICA_DEADLINE, matching).await.ok()?
     }
 
     /// Checks that a state can be loaded. Returns the commands that replace the log with the state, along
     /// with the state's size.
     async fn state_commands(&self, state: EncodedState) -> Result<(Vec<Command>, Size), SaveAbort> {
-        let (id, kind, covers) = (self.id.clone(), self.options.kind, self.position);
+        let id = self.id.clone();
+        let kind = self.options.kind;
+        let covers = self.position;
         let log = DocumentClient::new(&self.context.client, &self.id);
         let writing = memory::run_or_offload(self.weight, move || {
             let EncodedState { update, known, waiting, least_weight } = state;
             let (weight, _) = Update::measure(&update).ok()?;
-            Document::load(kind, READ_ONLY_CLIENT, &update)
-                .ok()
-                .filter(|copy| copy.state_vector() == known)?;
+            let copy = Document::load(kind, READ_ONLY_CLIENT, &update).ok()?;
+            if copy.state_vector() != known {
+                return None;
+            }
+            drop(copy);
+
             let mut commands = vec![
                 Command::new("SET").key(id.state_key()).arg(StoredState::encode(covers, &update)),
                 Command::new("XTRIM").key(id.log_key()).arg("MINID").arg(covers.next().to_string()),
@@ -453,6 +497,7 @@ impl SaveJob {
         let is_unlogged = edits.is_empty() && self.doubts_log;
         let authors = edits.iter().map(|edit| &edit.author[..]).chain(is_unlogged.then_some(&[][..]));
         self.context.catalog.webhooks.notify_edits(meta, authors.collect()).await?;
+
         let now = now_ms();
         // Add the document to the list first. Entries for nonexistent documents are skipped, whereas a saved
         // document with no entry could not be found.
@@ -468,12 +513,22 @@ impl SaveJob {
             }
             listed => listed?,
         }
+
         let note = Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string());
         let note = note.arg("bytes").arg(self.stored_bytes.to_string());
         let Some(last) = edits.last() else { return Ok(note) };
-        Ok(note
-            .arg("changed_by")
-            .arg(Author::decode(&last.author).and_then(|it| it.name).unwrap_or_default()))
+        let changed_by = Author::decode(&last.author).and_then(|author| author.name).unwrap_or_default();
+        Ok(note.arg("changed_by").arg(changed_by))
+    }
+
+    /// Notifies clients that the document's entry in the list has changed.
+    fn announce_list_change(&self, meta: &Meta) {
+        if self.is_last {
+            // The service may be about to exit.
+            ChangeTopic::List(&meta.workspace).publish(&self.context.client);
+        } else {
+            self.context.list_changes.announce(&self.context.client, &meta.workspace);
+        }
     }
 
     async fn request<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> SaveRequest) -> Result<T, SaveAbort> {

@@ -99,16 +99,20 @@ pub async fn measure(memory: &MemoryBudget, mut content: CatchUp) -> Result<Meas
     if content.entries.len() < LOG_PAGE_ENTRIES {
         content.entries.retain(|entry| is_edit(&entry.update));
     }
-    let bytes =
-        state_bytes(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
+    let log_bytes: usize = content.entries.iter().map(|entry| entry.update.len()).sum();
+    let bytes = state_bytes(&content).len() + log_bytes;
+
     let weighing = memory::run_or_offload(bytes, move || {
         let (weight, known) = Update::measure(state_bytes(&content)).map_err(CatalogError::corrupt)?;
-        let (state, mut log) =
-            (Size { bytes: state_bytes(&content).len(), weight: weight.own }, Size::default());
-        content.entries.iter().for_each(|entry| log += Size::from_entry(&entry.update));
+        let state = Size { bytes: state_bytes(&content).len(), weight: weight.own };
+        let mut log = Size::default();
+        for entry in &content.entries {
+            log += Size::from_entry(&entry.update);
+        }
         Ok::<_, CatalogError>(MeasuredContent { content, state, log, known })
     });
     let weighed = weighing.await??;
+
     // The log may contain duplicates, and a state is smaller than the entries it was built from.
     if weighed.state.weight > memory.load_limit() || weighed.log.weight > 2 * memory.load_limit() {
         return Err(CatalogError::TooBig(weighed.weight()));
@@ -152,9 +156,11 @@ pub(super) fn merge_with_client_id(
         }
         return Ok(LoadResult { document, culprits: Vec::new() });
     }
+
     let rebuilt = rebuild(options, client, state, &updates).map_err(CatalogError::corrupt)?;
     let culprits = rebuilt.culprits.iter().filter_map(|at| Some(content.entries.get(*at)?.id)).collect();
-    Ok(LoadResult { document: with_first_sheet(rebuilt.document).map_err(CatalogError::corrupt)?, culprits })
+    let document = with_first_sheet(rebuilt.document).map_err(CatalogError::corrupt)?;
+    Ok(LoadResult { document, culprits })
 }
 
 /// Adds the first sheet to a spreadsheet. Every client generates a byte-identical update for this sheet, and
@@ -167,7 +173,10 @@ fn with_first_sheet(mut document: Document) -> Result<Document, UpdateValidation
 }
 
 fn state_bytes(content: &CatchUp) -> &[u8] {
-    content.state.as_ref().map(|state| &state.update[..]).filter(|state| !state.is_empty()).unwrap_or(EMPTY)
+    match &content.state {
+        Some(state) if !state.update.is_empty() => &state.update,
+        _ => EMPTY,
+    }
 }
 
 /// Loads a document for reading when it is not open in this service.
@@ -203,15 +212,18 @@ pub async fn encode(
     content: CatchUp,
 ) -> Result<EncodedDocument, CatalogError> {
     let weighed = measure(memory, content).await?;
-    let (kind, weight) = (options.kind, weighed.weight());
+    let kind = options.kind;
+    let weight = weighed.weight();
     if let Some(update) = weighed.complete_state(kind).cloned() {
         return Ok(EncodedDocument { kind, update, weight });
     }
+
     let encode = move || {
         let document = merge(options, weighed.content)?.document;
         document.encode_since(&StateVector::new()).map_err(CatalogError::corrupt)
     };
-    Ok(EncodedDocument { kind, update: memory.with_copy_reservation(weight, encode).await??.into(), weight })
+    let update = memory.with_copy_reservation(weight, encode).await??;
+    Ok(EncodedDocument { kind, update: update.into(), weight })
 }
 
 /// Removes log entries that would corrupt the document for every reader.
@@ -228,8 +240,10 @@ pub async fn remove_bad_entries(
         return Ok(());
     }
     tracing::error!(document = %id, ?culprits, "removing log entries that corrupted the document");
-    let command = Command::new("XDEL").key(id.log_key()).idempotent();
-    let command = culprits.iter().fold(command, |command, culprit| command.arg(culprit.to_string()));
+    let mut command = Command::new("XDEL").key(id.log_key()).idempotent();
+    for culprit in culprits {
+        command = command.arg(culprit.to_string());
+    }
     client.call(command).await.map(drop)
 }
 
@@ -256,7 +270,9 @@ mod tests {
     #[test]
     fn loads_document_from_state_and_log() {
         let doc = Doc::with_client_id(5);
-        let (first, second, third) = (type_text(&doc, "a"), type_text(&doc, "b"), type_text(&doc, "c"));
+        let first = type_text(&doc, "a");
+        let second = type_text(&doc, "b");
+        let third = type_text(&doc, "c");
         let content = CatchUp {
             state: Some(StoredState { covers: LogId { ms: 1, sequence: 1 }, update: first.clone() }),
             // Repeats the first entry, since applying an entry is idempotent.

@@ -55,23 +55,31 @@ impl ExternalWrite<'_> {
         if changes.next().is_none_or(|first| !weave.undo(first)) {
             return Weave::from_text(self.current);
         }
+
         let sketch = SimilaritySketch::from_text(self.text, self.current.len());
         let only_deletes = is_subsequence(self.text, weave.seen());
-        let (mut least, mut base) = (sketch.compare(weave.seen()).distance(), weave.clone());
+        let mut least_distance = sketch.compare(weave.seen()).distance();
+        let mut base = weave.clone();
         let mut compared = 0;
         for change in changes {
             let age = Duration::from_millis(self.now_ms.saturating_sub(change.at_ms));
-            if least == 0 || age > changes::KEPT || compared > COMPARED_BYTES_MAX || !weave.undo(change) {
+            if least_distance == 0 || age > changes::KEPT || compared > COMPARED_BYTES_MAX {
+                break;
+            }
+            if !weave.undo(change) {
                 break;
             }
             compared += weave.0.len();
-            let likeness = sketch.compare(weave.seen());
-            let is_likely = match age <= RECENT {
-                true => self.is_edited || likeness.shared * 4 > likeness.base,
-                false => !only_deletes && likeness.shared * 2 > likeness.base.max(likeness.text),
+
+            let similarity = sketch.compare(weave.seen());
+            let is_likely = if age <= RECENT {
+                self.is_edited || similarity.shared * 4 > similarity.base
+            } else {
+                !only_deletes && similarity.shared * 2 > similarity.base.max(similarity.text)
             };
-            if is_likely && likeness.distance() < least {
-                (least, base) = (likeness.distance(), weave.clone());
+            if is_likely && similarity.distance() < least_distance {
+                least_distance = similarity.distance();
+                base = weave.clone();
             }
         }
         base
@@ -110,7 +118,8 @@ impl Weave {
     fn undo(&mut self, change: &SnapshotDiff) -> bool {
         let mut woven = Vec::with_capacity(self.0.len());
         let mut hunks = change.hunks.iter().peekable();
-        let (mut at, mut inserted_until) = (0, 0);
+        let mut at = 0;
+        let mut inserted_until = 0;
         // The last iteration handles trailing hunks.
         for mut byte in self.0.iter().copied().map(Some).chain([None]) {
             if byte.is_none_or(|byte| byte.is_earlier) {
@@ -172,13 +181,13 @@ impl SimilaritySketch {
 
     fn compare(&self, base: impl Iterator<Item = u8>) -> Similarity {
         let mut left = self.counters.clone();
-        let mut likeness = Similarity { text: self.runs, base: 0, shared: 0 };
+        let mut similarity = Similarity { text: self.runs, base: 0, shared: 0 };
         for counter in ngram_counter_indexes(base, left.len()) {
-            likeness.base += 1;
-            likeness.shared += usize::from(left[counter] > 0);
+            similarity.base += 1;
+            similarity.shared += usize::from(left[counter] > 0);
             left[counter] = left[counter].saturating_sub(1);
         }
-        likeness
+        similarity
     }
 }
 

@@ -52,10 +52,8 @@ impl StoredKeys {
             Command::new("GET").key(id.snapshot_key()),
             DocumentClient::new(client, id).state_header_command(),
         ];
-        let mut replies = client
-            .transaction(id.snapshot_key(), reads.iter().cloned().chain(more).collect())
-            .await?
-            .into_iter();
+        let commands = reads.iter().cloned().chain(more).collect();
+        let mut replies = client.transaction(id.snapshot_key(), commands).await?.into_iter();
         let values = [(); 3].map(|()| replies.next().unwrap_or(Value::Null));
         Ok((StoredKeys { id: id.clone(), reads, values }, replies.collect()))
     }

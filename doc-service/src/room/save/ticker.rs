@@ -38,8 +38,13 @@ impl SaveSchedule {
     fn reserve(&self, now: Instant) -> Instant {
         let step = u64::try_from(self.every.as_micros() / SLOTS as u128).unwrap_or(u64::MAX).max(1);
         let current = now.saturating_duration_since(self.origin).as_micros() as u64 / step;
-        let (mut slots, index) = (self.slots.lock(), |slot: u64| (slot % SLOTS as u64) as usize);
-        let saves = |slot| if slots[index(slot)].0 == slot { slots[index(slot)].1 } else { 0 };
+
+        let mut slots = self.slots.lock();
+        let index = |slot: u64| (slot % SLOTS as u64) as usize;
+        let saves = |slot| {
+            let (stored_slot, saves) = slots[index(slot)];
+            if stored_slot == slot { saves } else { 0 }
+        };
         let upcoming = (current + 1..=current + SLOTS as u64).rev().map(|slot| (slot, saves(slot)));
         let (slot, saves) = upcoming.min_by_key(|(_, saves)| saves / BATCH_SAVES).unwrap_or_default();
         slots[index(slot)] = (slot, saves + 1);
@@ -93,9 +98,10 @@ impl Ticker {
     /// Starts a save immediately if there are unsaved changes, for example when the document closes. Returns
     /// true if a save was started.
     pub fn start_now(&mut self, now: Instant) -> bool {
-        if self.started_at.is_some() || self.due_at.take().is_none() {
+        if self.started_at.is_some() || self.due_at.is_none() {
             return false;
         }
+        self.due_at = None;
         self.started_at = Some(now);
         true
     }

@@ -129,7 +129,10 @@ impl Room {
         out: &mut Effects,
     ) {
         let wants_saved = self.participants.get_mut(from).is_some_and(|author| author.wants_saved);
-        let news = news.map(Bytes::from).inspect(|news| self.record_applied(news));
+        let news = news.map(Bytes::from);
+        if let Some(news) = &news {
+            self.record_applied(news);
+        }
         if let Some(update) = news.or(wants_saved.then_some(Bytes::from_static(NOTHING))) {
             // The update may include other clients' pending edits, so the sender needs it too.
             self.in_flight.publish(update.clone(), None, now);
@@ -149,12 +152,11 @@ impl Room {
         if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
             self.in_flight.register_save_waiter(from, saves, author.applied_edits(), now);
         }
-        let author = self
-            .participants
-            .get_mut(from)
-            .filter(|_| update != NOTHING)
-            .map(|it| it.authorship.encoded.clone());
-        out.publish.push(Publication { update, author: author.unwrap_or_default() });
+        let author = match self.participants.get_mut(from) {
+            Some(participant) if update != NOTHING => participant.authorship.encoded.clone(),
+            _ => Bytes::new(),
+        };
+        out.publish.push(Publication { update, author });
     }
 
     fn reject(&mut self, from: ParticipantId, bad: &UpdateValidationError, out: &mut Effects) {
@@ -177,7 +179,7 @@ impl Room {
         let reason = if self.document.is_broken() {
             CloseReason::reloading()
         } else {
-            let is_guest = self.participants.get_mut(from).is_some_and(|it| it.authorship.is_guest());
+            let is_guest = self.participants.get_mut(from).is_some_and(|author| author.authorship.is_guest());
             let only_deletes = inserts.is_empty();
             let budget = if only_deletes { Ok(()) } else { self.size.check_budget(growth, is_guest, now) };
             match budget.and_then(|()| self.size.admit(growth, only_deletes, now)) {

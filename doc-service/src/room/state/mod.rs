@@ -151,7 +151,8 @@ impl Room {
 
     /// Sets the document after it was loaded or taken.
     pub fn set_document(&mut self, document: Document) {
-        (self.document, self.stored) = (document, None);
+        self.document = document;
+        self.stored = None;
     }
 
     /// Returns the whole document as one update.
@@ -282,6 +283,7 @@ impl Room {
                 Ok(Message::Stateless { .. }) | Err(_) => _ = self.metrics.bad_messages_total.inc(),
             }
         }
+
         // Relay only each client's last caret position in a batch.
         let clients: Vec<ClientId> = changed_clients.into_iter().collect();
         let awareness = (!clients.is_empty()).then(|| Broadcast {
@@ -353,9 +355,10 @@ impl Room {
         let ms = self.elapsed_ms(now);
         self.presence.awareness.expire(None, ms);
         let lost = self.in_flight.take_lost(now);
-        self.participants.send_all(
-            &lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>(),
-        );
+        let messages: Vec<Bytes> =
+            lost.iter().map(|update| encode_message(&Message::Update(update))).collect();
+        self.participants.send_all(&messages);
+
         for id in self.participants.take_due_gap_retries(now) {
             self.participants.send(id, &[self.sync_step_1()]);
         }
@@ -453,6 +456,7 @@ impl Room {
                 return Relay::Nothing;
             }
         };
+
         self.metrics.edits_heard_total.inc();
         let (taken, relay) = match (applied, news) {
             (ApplyOutcome::Waits, _) => {

@@ -111,9 +111,11 @@ impl Document {
 
     /// Joins the room. Retries until the client leaves, unless the error is permanent.
     async fn join(&mut self, mut token: String) -> Result<RoomSession, CloseReason> {
-        let (mut pause, mut bytes) = (Duration::ZERO, 0);
+        let mut pause = Duration::ZERO;
+        let mut bytes = 0;
         loop {
-            let (service, received) = (&self.service, self.incoming.bytes_received());
+            let service = &self.service;
+            let received = self.incoming.bytes_received();
             let paused = sleep(pause);
             let mut joining = Box::pin(async {
                 paused.await;
@@ -183,7 +185,8 @@ impl Document {
             self.sender,
             (Redactor::new(self.service.clone(), authorization.document().clone()), roles),
         ));
-        let (to_socket, key) = (self.to_socket.clone(), self.key.clone());
+        let to_socket = self.to_socket.clone();
+        let key = self.key.clone();
         let reason = loop {
             connection.identity = authorization.claims().identity.clone();
             outbox.push(&[access_message(&authorization)]);
@@ -238,7 +241,8 @@ impl Document {
                 }
                 continue;
             }
-            let (mut outputs, mut is_synced) = (Vec::new(), false);
+            let mut outputs = Vec::new();
+            let mut is_synced = false;
             match protocol::Message::decode_unbounded(&message) {
                 Ok(protocol::Message::SyncStep1(_)) => {
                     self.uncounted.store(self.sent, Ordering::Relaxed);
@@ -339,7 +343,8 @@ async fn write(
     own_sender: u64,
     (mut redactor, role): (Redactor, watch::Receiver<watch::Receiver<AccessRole>>),
 ) -> Option<CloseReason> {
-    let (mut saved, mut may_write) = (0, false);
+    let mut saved = 0;
+    let mut may_write = false;
     loop {
         let mut frames = match outbox.wait().await {
             WriterAction::Close(reason) => return Some(reason),
@@ -349,8 +354,8 @@ async fn write(
         if is_reader && let Err(reason) = Box::pin(redactor.redact(&mut frames)).await {
             return Some(reason);
         }
-        let (mut batch, binary) =
-            (Vec::new(), |message: &[u8]| Message::Binary(message::frame(&key, message)));
+        let mut batch = Vec::new();
+        let binary = |message: &[u8]| Message::Binary(message::frame(&key, message));
         for frame in frames {
             let OutboxFrame::Message(message) = frame else {
                 batch.push(Message::Ping(Bytes::new()));

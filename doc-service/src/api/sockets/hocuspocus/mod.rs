@@ -201,7 +201,8 @@ impl Client {
     }
 
     async fn open(&mut self, key: &str, token: String) -> Result<(), CloseReason> {
-        let (is_stranger, is_new) = (self.incoming.is_unauthenticated(), !self.documents.contains_key(key));
+        let is_stranger = self.incoming.is_unauthenticated();
+        let is_new = !self.documents.contains_key(key);
         if is_new && is_stranger && self.documents.len() >= STRANGER_DOCUMENTS_MAX {
             return Err(CloseReason::Full("documents on one connection"));
         }
