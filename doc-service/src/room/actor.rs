@@ -354,6 +354,10 @@ impl Actor {
             if self.room.take_changed() {
                 self.saving.mark_modified(now);
             }
+            // An edit that was captured before it reached the log still has to be found there.
+            if !self.saving.ticker.is_busy() && !self.room.unlogged.is_empty() {
+                self.saving.ticker.mark_dirty(now);
+            }
             if self.room.size.needs_measurement() {
                 self.saving.ticker.expedite(now);
             }

@@ -22,7 +22,7 @@ pub(super) fn is_already_applied(document: &Document, update: &[u8]) -> bool {
 }
 
 /// Returns true if these sorted ranges together cover a deletion.
-fn is_covered(delete: &DeleteRange, known: &[DeleteRange]) -> bool {
+pub(super) fn is_covered(delete: &DeleteRange, known: &[DeleteRange]) -> bool {
     let mut reached = delete.id.clock;
     let client = delete.id.client;
     let first = known.partition_point(|range| (range.id.client, range.end()) <= (client, reached));

@@ -124,6 +124,11 @@ impl InFlightEdits {
         (self.unseen.len(), self.unsaved.len())
     }
 
+    /// Returns the updates that have not been echoed yet, in no particular order.
+    pub fn unseen_updates(&self) -> impl Iterator<Item = &Bytes> {
+        self.unseen.keys()
+    }
+
     /// Returns true if an edit has not been echoed yet.
     pub fn has_unseen(&self) -> bool {
         !self.unseen.is_empty()

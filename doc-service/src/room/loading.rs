@@ -52,7 +52,7 @@ impl Actor {
         let weight = weighed.weight();
 
         let now = Instant::now();
-        let mut saving = SaveCoordinator::new(&context, covers);
+        let mut saving = SaveCoordinator::new(&context, covers, position);
         if weighed.log.bytes > 0 {
             // The log may contain updates that are not in any snapshot yet, and the service that wrote them
             // may no longer be running.
@@ -110,7 +110,7 @@ impl Actor {
         if let Some(state) = content.state {
             self.room.merge_saved_state(&state.update, &mut out);
         }
-        self.room.read(&content.entries, &mut out);
+        self.room.read_missed(&content.entries, &mut out);
         self.position = content.position;
         Ok(out)
     }
@@ -143,7 +143,7 @@ impl Actor {
         out.broken = false;
 
         // The running save must release its memory.
-        self.saving = SaveCoordinator::new(&self.context, covers);
+        self.saving = SaveCoordinator::new(&self.context, covers, position);
         let weighed = load::measure(&self.context.memory, content).await?;
         let state = weighed.state;
         let log = weighed.log;

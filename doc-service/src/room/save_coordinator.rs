@@ -24,6 +24,8 @@ pub(super) struct SaveCoordinator {
     pub(super) ticker: Ticker,
     /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub(super) covers: LogId,
+    /// The position up to which saves have read the log. The room may have read further.
+    position: LogId,
     /// True if the document was edited since the last save began.
     is_modified: bool,
     /// True if the document was edited since it was opened.
@@ -52,11 +54,13 @@ pub(super) enum SaveEvent {
 }
 
 impl SaveCoordinator {
-    /// Sets up saving for a document whose stored state contains the log up to `covers`.
-    pub(super) fn new(context: &Context, covers: LogId) -> SaveCoordinator {
+    /// Sets up saving for a document whose stored state contains the log up to `covers`, and that was
+    /// loaded with the log up to `position`.
+    pub(super) fn new(context: &Context, covers: LogId, position: LogId) -> SaveCoordinator {
         SaveCoordinator {
             ticker: Ticker::new(context.schedule.clone()),
             covers,
+            position,
             is_modified: false,
             was_modified: false,
             doubts_log: false,
@@ -136,7 +140,7 @@ impl Actor {
             weight: self.room.size.weight(),
             stored_bytes: self.room.size.stored_bytes(),
             covers: self.saving.covers,
-            position: self.position,
+            position: self.saving.position,
             state,
             is_modified: std::mem::take(&mut self.saving.is_modified),
             doubts_log,
@@ -199,12 +203,15 @@ impl Actor {
         if let Some(running) = &mut self.saving.running {
             running.captured = self.room.size.log();
         }
+        // After a lost subscription, the log may be missing edits that earlier saves found in it.
+        let trusts_log = !self.saving.doubts_log && self.channel_lost_at.is_none();
+        let unlogged = if trusts_log { self.room.unlogged_edits() } else { None };
         if self.room.size.weight() <= memory::QUICK_BYTES_MAX {
-            return Ok(Capture::from_document(&mut self.room.document, with_state).ok());
+            return Ok(Capture::from_document(&mut self.room.document, with_state, unlogged).ok());
         }
 
         let mut document = self.room.take_document();
-        let reading = move || (Capture::from_document(&mut document, with_state).ok(), document);
+        let reading = move || (Capture::from_document(&mut document, with_state, unlogged).ok(), document);
         let (capture, document) = Box::pin(memory::run_or_offload(self.room.size.weight(), reading)).await?;
         self.room.set_document(document);
         Ok(capture)
@@ -213,6 +220,7 @@ impl Actor {
     /// Records how much of the log a save has read, and carries unfinished work over to the next save.
     fn carry_over(&mut self, job: &SaveJob, saved: &SaveOutcome) {
         self.saving.covers = job.covers;
+        self.saving.position = job.position;
         self.position = self.position.max(job.position);
         let is_written = matches!(saved, SaveOutcome::Written(_));
         self.saving.has_saved_last = is_written && job.is_last;

@@ -1,9 +1,17 @@
 //! Tracks updates that were received on the channel but not found in the log. A Redis client can publish an
-//! update without logging it, in which case the update is only persisted when the state is written.
+//! update without logging it, in which case the update is only persisted when the state is written. A
+//! failover can also lose an entry after it was seen.
+//!
+//! An update stays here until a save finds it in the log or in a state, so that each snapshot can name the
+//! edits that it contains beyond its log position.
 
 use std::collections::HashMap;
 
 use bytes::Bytes;
+use rustidocs_document::update::{Update, UpdateLimits};
+use shared::protocol::StateVector;
+
+use super::echo::is_covered;
 
 /// Received updates that may be missing from the log.
 #[derive(Debug, Default)]
@@ -14,12 +22,12 @@ pub struct UnloggedUpdates {
 }
 
 impl UnloggedUpdates {
-    /// Records a remote update received on the channel.
+    /// Records an update that the room received from the cluster outside a save.
     pub fn record_received(&mut self, update: Bytes) {
         self.heard.entry(update).or_insert(self.saves);
     }
 
-    /// Records an update that was read from the log.
+    /// Records an update that a save has read from the log.
     pub fn record_logged(&mut self, update: &[u8]) {
         self.heard.remove(update);
     }
@@ -40,8 +48,34 @@ impl UnloggedUpdates {
         self.heard.shrink_to_fit();
     }
 
-    /// Drops all tracked updates. Used when another service has trimmed the log, because the updates can no
-    /// longer be found there.
+    /// Drops the updates that another service's state contains, because they can no longer be found in the
+    /// log.
+    pub fn remove_contained(&mut self, state: &[u8]) {
+        if self.heard.is_empty() {
+            return;
+        }
+        let Ok(state) = Update::parse(state, UpdateLimits::DOCUMENT) else { return };
+        let known: StateVector =
+            state.clients().filter_map(<[_]>::last).map(|block| (block.id.client, block.end())).collect();
+
+        let is_contained = |update: Update<'_>| {
+            update.blocks.iter().all(|block| block.end() <= known.clock(block.id.client))
+                && update.deletes.iter().all(|delete| is_covered(delete, &state.deletes))
+        };
+        self.heard.retain(|update, _| !Update::parse(update, UpdateLimits::DOCUMENT).is_ok_and(is_contained));
+    }
+
+    /// Returns the updates in no particular order.
+    pub fn updates(&self) -> impl Iterator<Item = &Bytes> {
+        self.heard.keys()
+    }
+
+    /// Returns true if saves have found all received updates.
+    pub fn is_empty(&self) -> bool {
+        self.heard.is_empty()
+    }
+
+    /// Drops all tracked updates. Used when the document is reloaded, because the next save writes the state.
     pub fn clear(&mut self) {
         self.heard = HashMap::new();
     }

@@ -90,7 +90,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 20] = [
+const PLANTS: [&str; 21] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",
@@ -106,6 +106,7 @@ const PLANTS: [&str; 20] = [
     "failed-batch-not-retried",
     "message-not-delivered",
     "blind-snapshot-overwrite",
+    "inexact-snapshot-position",
     "change-not-recorded",
     "typed-elsewhere",
     "client-not-forgotten",

@@ -211,6 +211,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let announcements = Announcements::start(&world).await.map_err(|error| error.to_string())?;
     world.enter_stage(SimStage::Load);
     let liveness = spawn_local(invariants::liveness::watch(Rc::clone(&world)));
+    let snapshots = spawn_local(invariants::snapshots::watch(Rc::clone(&world)));
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {
         let orders = std::mem::take(&mut *world.orders.borrow_mut());
@@ -224,6 +225,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     sleep(Duration::from_secs(4)).await;
     bootstrap::wait_for_recovery(&world, HEALING).await?;
     liveness.await.map_err(|error| error.to_string())?;
+    invariants::snapshots::finish(&world, snapshots);
     reshard::finish(&world).await;
     invariants::convergence::check(&world).await;
     if invariants::lag::check(&world).await && invariants::convergence::check(&world).await.is_some() {

@@ -10,6 +10,9 @@
 //! edit is based on the document as of the snapshot, and its client id is a hash of the document and the
 //! value.
 //!
+//! Earlier versions recorded only a log position with a snapshot, which could be inexact. If the recorded
+//! edits do not produce the snapshot, the edit is based on the whole log instead.
+//!
 //! A value cannot be ingested if the document is a spreadsheet or has formatted text, or if the value is not
 //! text. Rejected values are kept temporarily under `doc:{ID}:refused`, with the reason in `doc:{ID}:meta`. A
 //! missing key (deleted, expired or evicted) is not treated as an edit; the service rewrites it.
@@ -36,7 +39,8 @@ use shared::resp::Value;
 use super::changes::{self, Hunk, SnapshotDiff};
 use super::load;
 use super::merge::ExternalWrite;
-use super::snapshot::{self, StoredKeys, WHOLE_LOG};
+use super::snapshot::{self, SnapshotSource, StoredKeys};
+use super::snapshot_edits::{SnapshotEdits, SplitContent};
 use super::three_way::{self, OnConflict};
 use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export;
@@ -116,10 +120,15 @@ async fn try_ingest(
     let document_client = DocumentClient::new(client, id);
     let reads = vec![Command::new("GET").key(id.copy_key()), changes::read(id)];
     let replies = client.transaction(id.snapshot_key(), reads).await?;
-    let mut content = document_client.load().await?;
-    let shown = content.entries.partition_point(|entry| entry.id <= stored.snapshot_position());
-    let later = content.entries.drain(shown..).map(|it| it.update).filter(|it| load::is_edit(it)).collect();
-    let weighed = load::measure(memory, content).await?;
+
+    let content = document_client.load().await?;
+    let position = content.position;
+    let snapshot_edits = match meta.kind {
+        DocumentKind::Text => stored.snapshot_edits(),
+        DocumentKind::Sheet => SnapshotEdits::through(position),
+    };
+    let SplitContent { base, later, unlogged } = snapshot_edits.split(content);
+    let weighed = load::measure(memory, base).await?;
     let weight = weighed.weight();
     let value = ForeignValue {
         kind: meta.kind,
@@ -146,23 +155,30 @@ async fn try_ingest(
                 edits = edits.len(),
                 "merged an external write to the snapshot key"
             );
+            // The new edits may depend on those that only the snapshot recorded.
+            let edits = [unlogged, edits].concat();
             for edit in &edits {
                 commands.push(document_client.log_command(edit));
                 commands.push(Command::new("SPUBLISH").key(id.channel()).arg(Message::Update(edit).encode()));
             }
-            commands.extend(snapshot::write(id, meta.kind, &text, WHOLE_LOG, false));
+            let source = SnapshotSource::Edits(SnapshotEdits::through(position).with_logged(&edits));
+            commands.extend(snapshot::write(id, &text, &source));
             commands.extend(changes.iter().flat_map(|change| change.commands(id)));
         }
         Err(RejectedValue { why, restored }) => {
             tracing::warn!(document = %id, why, "rejected an external write to the snapshot key");
             commands.extend(rejection_commands(id, why));
             if let Some(text) = restored {
-                commands.extend(snapshot::write(id, meta.kind, &text, stored.snapshot_position(), false));
+                let source = match meta.kind {
+                    DocumentKind::Text => SnapshotSource::Edits(snapshot_edits),
+                    DocumentKind::Sheet => SnapshotSource::Sheet,
+                };
+                commands.extend(snapshot::write(id, &text, &source));
             }
         }
     }
     commands.extend(set_missing_fields(meta));
-    Ok(stored.replace(client, commands).await?)
+    Ok(stored.replace(client, position, commands).await?)
 }
 
 /// Builds the commands that move the value to another key.
@@ -197,10 +213,10 @@ struct ForeignValue {
 struct MergedValue {
     /// Updates to publish.
     edits: Vec<Bytes>,
-    /// The next snapshot.
+    /// The next snapshot, which contains these updates and the whole log.
     text: String,
     /// The changes from the overwritten snapshot to the next one, in order.
-    changes: [SnapshotDiff; 2],
+    changes: [SnapshotDiff; 3],
 }
 
 /// A rejected value.
@@ -212,7 +228,7 @@ struct RejectedValue {
 }
 
 impl ForeignValue {
-    fn merge(self) -> Result<MergedValue, RejectedValue> {
+    fn merge(mut self) -> Result<MergedValue, RejectedValue> {
         let refused = |why, restored| RejectedValue { why, restored };
         let document = self.load(READ_ONLY_CLIENT).ok_or(refused(DAMAGED, None))?;
         if self.kind != DocumentKind::Text {
@@ -225,6 +241,12 @@ impl ForeignValue {
 
         let current = export::readable_snapshot(&document).map_err(|_| refused(DAMAGED, None))?;
         let overwritten = self.overwritten.as_deref().unwrap_or(&current);
+        if overwritten != current && !self.later.is_empty() {
+            // The snapshot's position is inexact, so it may contain any of the later edits.
+            drop(document);
+            load::append(&mut self.content, self.later.drain(..));
+            return self.merge();
+        }
         self.merge_text(document, &current, overwritten)
             .map_err(|why| refused(why, Some(overwritten.to_owned())))
     }
@@ -275,7 +297,19 @@ impl ForeignValue {
                 edits.extend(chunks.map_err(|_| TOO_LONG)?);
             }
         }
-        Ok(MergedValue { edits, text, changes: [typed, set] })
+
+        let next =
+            if self.later.is_empty() { text.clone() } else { self.text_with(&edits).ok_or(DAMAGED)? };
+        let typed_later = SnapshotDiff::from_typing(&text, &next, self.now_ms);
+        Ok(MergedValue { edits, text: next, changes: [typed, set, typed_later] })
+    }
+
+    /// Returns the document's text after the later edits and these new ones.
+    fn text_with(&self, edits: &[Bytes]) -> Option<String> {
+        let mut content = self.content.clone();
+        load::append(&mut content, self.later.iter().chain(edits).cloned());
+        let loaded = load::merge(self.kind, content).ok()?;
+        export::readable_snapshot(&loaded.document).ok()
     }
 
     /// Yjs merges `edit` with the later edits by characters. If that garbles a word that both have changed,

@@ -8,7 +8,7 @@ use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::time::{Duration, timeout};
 
 use super::load::Size;
-use super::snapshot;
+use super::snapshot::{self, SnapshotSource};
 use crate::store::catalog::{Catalog, CatalogError, Meta};
 use crate::store::export::{self, ExportError};
 
@@ -62,7 +62,11 @@ impl InitialContent {
         let mut commands =
             vec![Command::new("SET").key(id.state_key()).arg(StoredState::encode(position, &self.state))];
         if let Some(text) = &self.readable {
-            commands.extend(snapshot::write(id, meta.kind, text, position, true));
+            let source = match meta.kind {
+                DocumentKind::Text => SnapshotSource::State(position),
+                DocumentKind::Sheet => SnapshotSource::Sheet,
+            };
+            commands.extend(snapshot::write(id, text, &source));
         }
         commands.push(Command::new("HSET").key(id.meta_key()).arg("bytes").arg(self.state.len().to_string()));
         let log = DocumentClient::new(client, id);

@@ -23,7 +23,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::changes::{self, SnapshotDiff};
 use super::load::{Size, is_edit};
-use super::snapshot::{self, StoredKeys};
+use super::snapshot::{self, SnapshotSource, StoredKeys};
+use super::snapshot_edits::SnapshotEdits;
 use super::{external_write, lease};
 use crate::room::Context;
 use crate::store::catalog::{CatalogError, Meta, MetaLookup};
@@ -60,7 +61,7 @@ pub struct SaveJob {
     pub stored_bytes: usize,
     /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub covers: LogId,
-    /// The room is guaranteed to have received all log entries up to this position.
+    /// The position up to which saves have read the log and passed its entries to the room.
     pub position: LogId,
     /// Whether a new state is needed.
     pub state: StateRequirement,
@@ -110,6 +111,8 @@ pub enum SaveRequest {
 pub struct Capture {
     content: Content,
     state: Option<EncodedState>,
+    /// The edits in `content` that no save has found in the log, or `None` if they cannot be listed.
+    unlogged: Option<Vec<Bytes>>,
 }
 
 #[derive(Debug)]
@@ -129,12 +132,16 @@ struct EncodedState {
 
 impl Capture {
     /// Captures a document's content. With the state, the run time is proportional to the document's size in
-    /// memory.
+    /// memory. `unlogged` comes from [`Room::unlogged_edits`](crate::room::Room::unlogged_edits).
     ///
     /// # Errors
     ///
     /// Fails if the document is corrupt.
-    pub fn from_document(document: &mut Document, with_state: bool) -> Result<Capture, EnginePanic> {
+    pub fn from_document(
+        document: &mut Document,
+        with_state: bool,
+        unlogged: Option<Vec<Bytes>>,
+    ) -> Result<Capture, EnginePanic> {
         let content = match document.kind() {
             DocumentKind::Text => Content::Text(document.cached_plain_text()?),
             DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?.into())),
@@ -147,7 +154,7 @@ impl Capture {
                 least_weight: document.min_weight(),
             })
         };
-        Ok(Capture { content, state: with_state.then(encode).transpose()? })
+        Ok(Capture { content, state: with_state.then(encode).transpose()?, unlogged })
     }
 }
 
@@ -228,7 +235,9 @@ impl SaveJob {
         let read_from = self.position;
         let announced = stored.announced_position();
         let mut trimmed = self.catch_up(&log, &stored, tail, with_state).await?;
-        if self.request(SaveRequest::HasUnlogged).await? {
+        let has_lost_entries =
+            has_lease && !with_state && !stored.log_reaches(&self.context.client, read_from).await?;
+        if has_lost_entries || self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
         }
         trimmed.has_unlogged = self.doubts_log;
@@ -243,8 +252,18 @@ impl SaveJob {
         let is_sheet = self.options.kind == DocumentKind::Sheet;
         let copy_bytes = if with_state || is_sheet { self.weight } else { 0 };
         let permit = self.context.memory.reserve_copy(copy_bytes).await?;
-        let Capture { content, state } = self.capture(with_state).await?;
-        let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
+        let Capture { content, state, unlogged } = self.capture(with_state).await?;
+        let source = match unlogged {
+            _ if is_sheet => SnapshotSource::Sheet,
+            _ if with_state => SnapshotSource::State(self.position),
+            Some(edits) => SnapshotSource::Edits(SnapshotEdits::through(self.position).with_unlogged(edits)),
+            // Only a state can identify the edits in this text.
+            None => {
+                self.state = StateRequirement::Wanted;
+                return Err(SaveAbort::Again);
+            }
+        };
+        let (mut commands, differs) = self.snapshot_commands(&stored, content, source).await?;
 
         let mut size = None;
         let mut is_upload_due = false;
@@ -296,8 +315,9 @@ impl SaveJob {
         } else if has_lease {
             commands.push(lease::renew(&self.id, &self.context.holder));
         }
-        if !stored.replace(&self.context.client, commands).await? {
-            // Another service has saved, another client has written the text, or the title has changed.
+        if !stored.replace(&self.context.client, self.position, commands).await? {
+            // Another service has saved, another client has written the text, the title has changed, or a
+            // failover has lost entries that this save read.
             return Err(SaveAbort::Again);
         }
 
@@ -386,7 +406,7 @@ impl SaveJob {
             && !with_state
             && let Some(live) = self.replica_state(ReplicaUse::IfOpen).await
         {
-            return Ok(Capture { content: Content::Sheet(Box::new(live)), state: None });
+            return Ok(Capture { content: Content::Sheet(Box::new(live)), state: None, unlogged: None });
         }
         self.request(|reply| SaveRequest::Capture { with_state, reply }).await
     }
@@ -396,11 +416,10 @@ impl SaveJob {
         &self,
         stored: &StoredKeys,
         content: Content,
-        with_state: bool,
+        source: SnapshotSource,
     ) -> Result<(Vec<Command>, bool), SaveAbort> {
         let id = self.id.clone();
         let kind = self.options.kind;
-        let shows = self.position;
         let old = stored.readable().clone();
         let readable = match content {
             Content::Text(text) => text,
@@ -419,7 +438,7 @@ impl SaveJob {
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
         // A word diff takes about as long as loading a document of this size.
         let writing = memory::run_or_offload(bytes * 8, move || {
-            let mut commands = snapshot::write(&id, kind, &readable, shows, with_state);
+            let mut commands = snapshot::write(&id, &readable, &source);
             match (kind, old.as_str()) {
                 (DocumentKind::Text, Some(old)) => {
                     commands.extend(SnapshotDiff::from_typing(old, &readable, now_ms()).commands(&id))

@@ -6,7 +6,7 @@ use rustidocs_document::update::Update;
 use rustidocs_document::{
     Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, UpdateValidationError, rebuild,
 };
-use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_sheet::document::genesis::genesis;
 use shared::limits::LOG_PAGE_ENTRIES;
@@ -87,6 +87,12 @@ impl MeasuredContent {
 /// Returns false for an empty update.
 pub fn is_edit(update: &[u8]) -> bool {
     update != EMPTY
+}
+
+/// Adds updates to a document's content, as if they were at the end of its log.
+pub(super) fn append(content: &mut CatchUp, updates: impl Iterator<Item = Bytes>) {
+    let position = content.position;
+    content.entries.extend(updates.map(|update| LogEntry::new(position, update)));
 }
 
 /// Measures the state and log.
@@ -250,7 +256,7 @@ pub async fn remove_bad_entries(
 #[cfg(test)]
 mod tests {
     use rustidocs_document::text;
-    use rustidocs_runtime::client::document::{LogEntry, StoredState};
+    use rustidocs_runtime::client::document::StoredState;
     use yrs::{Doc, Text, Transact, WriteTxn};
 
     use super::*;

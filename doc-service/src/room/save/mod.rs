@@ -5,6 +5,7 @@
 //! - [`initial_content`]: creates a document with its content.
 //! - [`ticker`]: decides when a save starts. [`lease`]: decides which service saves. [`job`]: a single save.
 //! - [`snapshot`]: reads and writes the readable key. [`changes`]: diffs between recent snapshots.
+//! - [`snapshot_edits`]: identifies the edits that a snapshot contains.
 //! - [`external_write`]: external writes to the readable key. `merge`: infers their base.
 //! - [`three_way`]: merges a write with the edits made since its base.
 //! - [`load`]: loads a document from its state and log, skipping entries that would corrupt it.
@@ -39,5 +40,6 @@ pub mod lease;
 pub mod load;
 mod merge;
 pub mod snapshot;
+pub mod snapshot_edits;
 pub mod three_way;
 pub mod ticker;

@@ -3,13 +3,13 @@
 //! The service recognizes its own snapshot by a digest (field `snapshot` of `doc:{ID}:meta`), written in the
 //! same transaction. A value with a different digest is an external write.
 
-use rustidocs_document::DocumentKind;
 use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
+use super::snapshot_edits::SnapshotEdits;
 use crate::store::catalog::{CatalogError, MetaLookup};
 use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
 use crate::store::memory;
@@ -17,14 +17,22 @@ use crate::store::memory;
 /// The `doc:{ID}:meta` field holding the snapshot digest.
 const DIGEST_FIELD: &str = "snapshot";
 
-/// The `doc:{ID}:meta` field holding the last log id that the snapshot reflects.
+/// The `doc:{ID}:meta` field holding a text snapshot's [`SnapshotEdits`].
 const SHOWS_FIELD: &str = "shows";
 
 /// The `doc:{ID}:meta` field holding the last log id that the document list and webhooks know of.
 const ANNOUNCED_FIELD: &str = "announced";
 
-/// A log id greater than that of any entry.
-pub const WHOLE_LOG: LogId = LogId { ms: u64::MAX, sequence: 0 };
+/// What a snapshot was taken from.
+#[derive(Debug)]
+pub enum SnapshotSource {
+    /// A spreadsheet. Its snapshot is never a merge base, so its edits are not recorded.
+    Sheet,
+    /// The text of the state that is written in the same transaction, and that covers the log up to this id.
+    State(LogId),
+    /// The text that these edits produce.
+    Edits(SnapshotEdits),
+}
 
 /// A point-in-time read of the keys that a save writes.
 #[derive(Debug)]
@@ -82,10 +90,10 @@ impl StoredKeys {
         )
     }
 
-    /// Returns the last log entry that the latest snapshot reflects.
-    pub fn snapshot_position(&self) -> LogId {
-        let noted = self.values[0].field(SHOWS_FIELD).and_then(|shows| shows.as_str()?.parse().ok());
-        noted.max(self.state_position()).unwrap_or(LogId::START)
+    /// Returns the edits that the latest text snapshot contains.
+    pub fn snapshot_edits(&self) -> SnapshotEdits {
+        let recorded = self.values[0].field(SHOWS_FIELD).and_then(Value::as_str);
+        recorded.and_then(SnapshotEdits::parse).unwrap_or_default()
     }
 
     /// Returns the last log entry that a save has announced.
@@ -114,20 +122,52 @@ impl StoredKeys {
         }
     }
 
-    /// Executes commands as one transaction if the keys are unchanged. Returns false otherwise.
+    /// Returns true if the entries that were read up to `position` are still stored. A failover can lose
+    /// entries at the end of the log.
     ///
     /// # Errors
     ///
     /// Fails if the cluster request fails.
-    pub async fn replace(&self, client: &Client, commands: Vec<Command>) -> Result<bool, ClientError> {
+    pub async fn log_reaches(&self, client: &Client, position: LogId) -> Result<bool, ClientError> {
+        match self.entry_lookup(position) {
+            Some(lookup) => Ok(has_entry(&client.call(lookup).await?)),
+            None => Ok(true),
+        }
+    }
+
+    /// Builds the command that reads the log entry at `position`. Returns `None` if an earlier save has
+    /// already verified or trimmed that entry.
+    fn entry_lookup(&self, position: LogId) -> Option<Command> {
+        if position == self.announced_position() || position <= self.state_position().unwrap_or(LogId::START)
+        {
+            return None;
+        }
+        let entry = position.to_string();
+        Some(Command::new("XRANGE").key(self.id.log_key()).arg(&entry).arg(&entry))
+    }
+
+    /// Executes commands as one transaction if the keys are unchanged and the log still
+    /// [reaches](Self::log_reaches) `position`. Returns false otherwise.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster request fails.
+    pub async fn replace(
+        &self,
+        client: &Client,
+        position: LogId,
+        commands: Vec<Command>,
+    ) -> Result<bool, ClientError> {
         let watched = [self.id.meta_key(), self.id.snapshot_key(), self.id.state_key()];
-        let decide = |values: &[Value]| {
-            let is_same = values == self.values;
+        let reads = self.reads.iter().cloned().chain(self.entry_lookup(position)).collect();
+        let decide = |replies: &[Value]| {
+            let (values, lookup) = replies.split_at_checked(self.values.len())?;
+            let is_same = values == self.values && lookup.iter().all(has_entry);
             #[cfg(feature = "sim")]
             let is_same = is_same || rustidocs_runtime::sim::trigger_bug("blind-snapshot-overwrite");
             is_same.then_some(commands)
         };
-        match client.watched_transaction(&watched, self.reads.clone(), decide).await {
+        match client.watched_transaction(&watched, reads, decide).await {
             // Another client stored a different type at the readable key.
             Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Ok(false),
             watched => Ok(matches!(watched?, WatchOutcome::Done(_))),
@@ -135,29 +175,35 @@ impl StoredKeys {
     }
 }
 
-/// Builds the commands that write a snapshot of the log up to `shows`. `is_state` is true if the transaction
-/// also writes the matching state.
-pub fn write(
-    id: &DocumentId,
-    kind: DocumentKind,
-    readable: &str,
-    shows: LogId,
-    is_state: bool,
-) -> Vec<Command> {
-    let note = Command::new("HSET").key(id.meta_key()).arg(DIGEST_FIELD).arg(digest(readable.as_bytes()));
-    let mut commands = vec![
-        Command::new("SET").key(id.snapshot_key()).arg(readable),
-        note.arg(SHOWS_FIELD).arg(shows.to_string()).arg("snapshot_bytes").arg(readable.len().to_string()),
-    ];
-    // The old text must remain available if another client overwrites it.
-    commands.extend(match (kind, is_state) {
-        (DocumentKind::Sheet, _) => None,
-        (DocumentKind::Text, true) => Some(Command::new("DEL").key(id.copy_key())),
-        (DocumentKind::Text, false) => {
-            Some(Command::new("COPY").key(id.snapshot_key()).key(id.copy_key()).arg("REPLACE"))
-        }
-    });
-    commands
+/// Returns true if a reply to `XRANGE` is not empty.
+fn has_entry(reply: &Value) -> bool {
+    reply.elements().is_some_and(|entries| !entries.is_empty())
+}
+
+/// Builds the commands that write a snapshot.
+pub fn write(id: &DocumentId, readable: &str, source: &SnapshotSource) -> Vec<Command> {
+    let set = Command::new("SET").key(id.snapshot_key()).arg(readable);
+    let record = Command::new("HSET")
+        .key(id.meta_key())
+        .arg(DIGEST_FIELD)
+        .arg(digest(readable.as_bytes()))
+        .arg("snapshot_bytes")
+        .arg(readable.len().to_string());
+
+    // The old text must remain available if another client overwrites it, in the state or as a copy.
+    match source {
+        SnapshotSource::Sheet => vec![set, record],
+        SnapshotSource::State(covers) => vec![
+            set,
+            record.arg(SHOWS_FIELD).arg(SnapshotEdits::through(*covers).to_string()),
+            Command::new("DEL").key(id.copy_key()),
+        ],
+        SnapshotSource::Edits(edits) => vec![
+            set,
+            record.arg(SHOWS_FIELD).arg(edits.to_string()),
+            Command::new("COPY").key(id.snapshot_key()).key(id.copy_key()).arg("REPLACE"),
+        ],
+    }
 }
 
 /// Builds the command that records the absence of a snapshot, so [`check`] does not report it missing.
@@ -187,7 +233,8 @@ async fn differs(readable: Value, known: Value) -> Result<bool, CatalogError> {
     memory::run_or_offload(bytes, move || readable.as_bytes().map(digest).as_deref() != known.as_str()).await
 }
 
-fn digest(readable: &[u8]) -> String {
-    let digits = Sha1::digest(readable).into_iter().flat_map(|byte| [byte >> 4, byte & 15]);
+/// Returns a SHA-1 digest in hexadecimal.
+pub(super) fn digest(bytes: &[u8]) -> String {
+    let digits = Sha1::digest(bytes).into_iter().flat_map(|byte| [byte >> 4, byte & 15]);
     digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }

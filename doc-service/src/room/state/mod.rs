@@ -13,8 +13,10 @@
 //! # Layout
 //!
 //! - `edits`: edits from the room's own clients.
+//! - `log`: edits from the stored log and state.
 
 mod edits;
+mod log;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +26,6 @@ use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{
     ApplyOutcome, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, UpdateValidationError, validate,
 };
-use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
 use shared::protocol::message::{encode_with_author, split_author};
@@ -251,6 +252,9 @@ impl Room {
                     let outcome = match own {
                         Some(edit) => {
                             self.metrics.seen.observe(now.saturating_duration_since(edit.at));
+                            if update != NOTHING {
+                                self.unlogged.record_received(payload.slice_ref(update));
+                            }
                             Relay::Unchanged
                         }
                         None => self.on_remote_update(payload, update, out),
@@ -292,43 +296,6 @@ impl Room {
         });
         self.participants.broadcast(&relay, awareness.as_ref());
         self.participants.send_stateless(&stateless);
-    }
-
-    /// Applies log entries in order. Any entry that is new to the document was missed on the channel. The
-    /// echoes of the room's own edits may have been missed too.
-    pub fn read(&mut self, entries: &[LogEntry], out: &mut Effects) {
-        let mut relay = Vec::new();
-        for LogEntry { update, author, .. } in entries {
-            self.unlogged.record_logged(update);
-            if self.in_flight.mark_seen(update).is_some() {
-                // Stop waiting for this edit's echo. If the echo still arrives, it is treated as stale.
-                relay.push(encode_with_author(update, author).into());
-                continue;
-            }
-            match self.document.apply_with_delta(update) {
-                Ok((_, Some(news))) => {
-                    relay.push(encode_with_author(&news, author).into());
-                    self.record_applied(&news);
-                }
-                Ok((_, None)) => {}
-                Err(UpdateValidationError::NoRoom) => self.overflowed = true,
-                Err(bad) => self.on_bad_update(&bad, out),
-            }
-        }
-        self.participants.send_all(&relay);
-    }
-
-    /// Merges a state saved by another service. Any new edits that it contains were missed on the channel.
-    pub fn merge_saved_state(&mut self, state: &[u8], out: &mut Effects) {
-        self.unlogged.clear();
-        match self.document.merge_snapshot(state) {
-            Ok(Some(news)) => {
-                self.participants.send_all(&[encode_message(&Message::Update(&news))]);
-                self.record_applied(&news);
-            }
-            Ok(None) => {}
-            Err(bad) => self.on_bad_update(&bad, out),
-        }
     }
 
     /// Notifies authors that everything up to this publication is saved.

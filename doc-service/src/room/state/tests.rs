@@ -1,6 +1,7 @@
 //! Tests the room state machine, without a socket or cluster.
 
 use rustidocs_document::{DocumentKind, READ_ONLY_CLIENT, text};
+use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::PENDING_UPDATES_MAX;
 use yrs::{Doc, Text, Transact, WriteTxn};

@@ -1,115 +1,273 @@
-//! Tests save races: another client writes the document after the save has read the log.
+//! Tests save races: the document or its stored keys change after the save has read the log.
 
 use std::sync::Arc;
 
-use doc_service::room::Context;
+use bytes::Bytes;
 use doc_service::room::save::external_write;
 use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
+use doc_service::room::save::load::{self, Size};
+use doc_service::room::save::snapshot::StoredKeys;
 use doc_service::room::save::ticker::SaveSchedule;
+use doc_service::room::size::DocumentSize;
+use doc_service::room::{Context, Effects, Room, RoomRequest, ValidatedEdit};
+use doc_service::runtime::outbox::Outbox;
 use doc_service::store::catalog::Catalog;
 use doc_service::store::memory::MemoryBudget;
-use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
-use rustidocs_runtime::client::document::{LogId, StoredState};
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, text};
+use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::testing::Cluster;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
+use shared::protocol::Message;
 use tokio::sync::mpsc;
 
 use crate::support::resp::{connect_to_owner, snapshot, stored_text};
 use crate::support::ws::{append_text, new_doc};
 
-/// Saves a document with its state. `meanwhile` runs when the save first requests the content.
-async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
-    let (room, mut asked) = mpsc::channel(1);
-    let context = Context {
-        live_workbooks: Default::default(),
-        client: client.clone(),
-        memory: Arc::new(MemoryBudget::new(1 << 30)),
-        catalog: Catalog::new(client.clone()),
-        history: None,
-        metrics: Arc::default(),
-        holder: "one of two".into(),
-        schedule: Arc::new(SaveSchedule::new(Duration::ZERO, Instant::now())),
-        list_changes: Default::default(),
-        idle_after: Duration::ZERO,
-    };
-    let mut job = SaveJob {
-        context: Arc::new(context),
-        has_clients: false,
-        id: notes(),
-        options: DocumentKind::Text.into(),
-        doubts_log: false,
-        weight: 0,
-        stored_bytes: 0,
-        covers: LogId::START,
-        position: LogId::START,
-        state: StateRequirement::Urgent,
-        is_modified: true,
-        is_last: false,
-        room,
-    };
-    let save = tokio::spawn(async move { job.run().await });
-    let mut meanwhile = Some(meanwhile);
-    while let Some(ask) = asked.recv().await {
-        match ask {
-            SaveRequest::Capture { with_state, reply } => {
-                if let Some(meanwhile) = meanwhile.take() {
-                    meanwhile.await;
-                }
-                reply.send(Capture::from_document(document, with_state).unwrap()).unwrap();
-            }
-            SaveRequest::MergeState(state, reply) => {
-                document.merge_snapshot(&state).unwrap();
-                reply.send(()).unwrap();
-            }
-            SaveRequest::Merge(entries, reply) => {
-                entries.iter().for_each(|entry| drop(document.apply(&entry.update).unwrap()));
-                reply.send(()).unwrap();
-            }
-            SaveRequest::HasUnlogged(reply) => reply.send(false).unwrap(),
-            SaveRequest::Revision(reply) => reply.send(None).unwrap(),
-        }
+/// A room without its task, so that a test decides when each edit arrives and when each save runs.
+struct TestRoom {
+    room: Room,
+    context: Arc<Context>,
+    covers: LogId,
+    position: LogId,
+}
+
+impl TestRoom {
+    fn new(client: &Client) -> TestRoom {
+        let context = Context {
+            live_workbooks: Default::default(),
+            client: client.clone(),
+            memory: Arc::new(MemoryBudget::new(1 << 30)),
+            catalog: Catalog::new(client.clone()),
+            history: None,
+            metrics: Arc::default(),
+            holder: "one of two".into(),
+            schedule: Arc::new(SaveSchedule::new(Duration::ZERO, Instant::now())),
+            list_changes: Default::default(),
+            idle_after: Duration::ZERO,
+        };
+        let size = DocumentSize::new(context.memory.reserve(), Size::default(), Size::default()).unwrap();
+        let document = Document::new(DocumentKind::Text, READ_ONLY_CLIENT);
+        let room = Room::new(document, size, Arc::default(), Instant::now());
+        TestRoom { room, context: Arc::new(context), covers: LogId::START, position: LogId::START }
     }
-    let saved = save.await.unwrap();
-    assert!(matches!(saved, SaveOutcome::Written(Some(_))), "{saved:?}");
+
+    /// Saves the document, and returns true if the state was written. `meanwhile` runs when the save first
+    /// requests the content.
+    async fn save(&mut self, state: StateRequirement, meanwhile: impl AsyncFnOnce(&mut Room)) -> bool {
+        let (room, mut requests) = mpsc::channel(1);
+        let mut job = SaveJob {
+            context: self.context.clone(),
+            has_clients: false,
+            id: notes(),
+            options: DocumentKind::Text.into(),
+            doubts_log: false,
+            weight: 0,
+            stored_bytes: 0,
+            covers: self.covers,
+            position: self.position,
+            state,
+            is_modified: true,
+            is_last: false,
+            room,
+        };
+        let save = tokio::spawn(async move { (job.run().await, job.covers, job.position) });
+
+        let mut meanwhile = Some(meanwhile);
+        while let Some(request) = requests.recv().await {
+            match request {
+                SaveRequest::Capture { with_state, reply } => {
+                    if let Some(meanwhile) = meanwhile.take() {
+                        meanwhile(&mut self.room).await;
+                    }
+                    let mut document = self.room.take_document();
+                    let capture =
+                        Capture::from_document(&mut document, with_state, self.room.unlogged_edits());
+                    self.room.set_document(document);
+                    reply.send(capture.unwrap()).unwrap();
+                }
+                SaveRequest::MergeState(state, reply) => {
+                    self.room.merge_saved_state(&state, &mut Effects::default());
+                    reply.send(()).unwrap();
+                }
+                SaveRequest::Merge(entries, reply) => {
+                    self.room.read(&entries, &mut Effects::default());
+                    reply.send(()).unwrap();
+                }
+                SaveRequest::HasUnlogged(reply) => reply.send(false).unwrap(),
+                SaveRequest::Revision(reply) => reply.send(None).unwrap(),
+            }
+        }
+
+        let (outcome, covers, position) = save.await.unwrap();
+        self.covers = covers;
+        self.position = position;
+        let SaveOutcome::Written(state) = outcome else { panic!("{outcome:?}") };
+        state.is_some()
+    }
+}
+
+/// A cluster that stores the document "notes".
+struct Store {
+    client: Client,
+    cluster: Cluster,
+}
+
+impl Store {
+    async fn start() -> Store {
+        let cluster = Cluster::start_rustidocs(3, 0);
+        let client = Client::connect_url(&cluster.url()).await.unwrap();
+        Store { client, cluster }
+    }
+
+    async fn log(&self, update: &[u8]) -> LogId {
+        DocumentClient::new(&self.client, &notes()).publish(update.to_vec()).await.unwrap()
+    }
+
+    /// Removes a log entry, as a failover would.
+    async fn lose(&self, entry: LogId) {
+        self.client.call(Command::new("XDEL").key(notes().log_key()).arg(entry.to_string())).await.unwrap();
+    }
+
+    /// Overwrites the snapshot and merges the new value.
+    async fn set(&self, text: &str) {
+        self.client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
+        let catalog = Catalog::new(self.client.clone());
+        external_write::ingest(&catalog, &MemoryBudget::new(1 << 30), &notes()).await.unwrap();
+    }
+
+    fn text(&self) -> String {
+        stored_text(&mut connect_to_owner(&self.cluster, "notes"), "notes")
+    }
+
+    /// Checks the snapshot, and that the edits that it names produce the same text.
+    async fn assert_snapshot(&self, expected: &str) {
+        assert_eq!(snapshot(&self.cluster, "notes").as_deref(), Some(expected));
+        let (keys, _) = StoredKeys::read(&self.client, &notes(), Vec::new()).await.unwrap();
+        let content = DocumentClient::new(&self.client, &notes()).load().await.unwrap();
+        let base = load::merge(DocumentKind::Text, keys.snapshot_edits().split(content).base).unwrap();
+        assert_eq!(text::plain_text(&base.document).unwrap(), expected, "{}", keys.snapshot_edits());
+    }
 }
 
 fn notes() -> DocumentId {
     "notes".parse().unwrap()
 }
 
-fn document(text: &str) -> Document {
-    Document::load(DocumentKind::Text, READ_ONLY_CLIENT, &append_text(&new_doc(), text)).unwrap()
+/// Delivers an update to the room as a channel message.
+fn deliver(room: &mut Room, update: &[u8]) {
+    let message = Bytes::from(Message::Update(update).encode());
+    room.on_channel_messages(&[message], Instant::now(), &mut Effects::default());
 }
 
 #[tokio::test]
 async fn save_merges_concurrent_state_changes() {
-    let cluster = Cluster::start_rustidocs(3, 0);
-    let client = Client::connect_url(&cluster.url()).await.unwrap();
-    let another_saves = async {
+    let store = Store::start().await;
+    let mut room = TestRoom::new(&store.client);
+    deliver(&mut room.room, &append_text(&new_doc(), "ours "));
+    let another_saves = async |_: &mut Room| {
         let theirs = StoredState::encode(LogId { ms: 7, sequence: 0 }, &append_text(&new_doc(), "theirs "));
-        client.call(Command::new("SET").key(notes().state_key()).arg(theirs)).await.unwrap();
+        store.client.call(Command::new("SET").key(notes().state_key()).arg(theirs)).await.unwrap();
     };
-    save(&client, &mut document("ours "), another_saves).await;
-    let text = stored_text(&mut connect_to_owner(&cluster, "notes"), "notes");
+    assert!(room.save(StateRequirement::Urgent, another_saves).await);
+    let text = store.text();
     assert!(text.contains("ours ") && text.contains("theirs "), "{text}");
 }
 
 #[tokio::test]
 async fn external_write_during_save_is_applied_once() {
-    let cluster = Cluster::start_rustidocs(3, 0);
-    let client = Client::connect_url(&cluster.url()).await.unwrap();
-    let sets = async |text: &str| {
-        client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
-        external_write::ingest(&Catalog::new(client.clone()), &MemoryBudget::new(1 << 30), &notes())
-            .await
-            .unwrap();
+    let store = Store::start().await;
+    let mut room = TestRoom::new(&store.client);
+    deliver(&mut room.room, &append_text(&new_doc(), "count 1"));
+    assert!(room.save(StateRequirement::Urgent, async |_| {}).await);
+    assert!(room.save(StateRequirement::Urgent, async |_| store.set("count 2").await).await);
+    store.assert_snapshot("count 2").await;
+    store.set("count 3").await;
+    assert_eq!(store.text(), "count 3");
+}
+
+#[tokio::test]
+async fn snapshot_names_an_edit_that_was_logged_after_the_save_read_the_log() {
+    let store = Store::start().await;
+    let ana = new_doc();
+    let types = async |room: &mut Room| {
+        let update = append_text(&ana, "count 0\n");
+        store.log(&update).await;
+        deliver(room, &update);
     };
-    let mut counter = document("count 1");
-    save(&client, &mut counter, async {}).await;
-    save(&client, &mut counter, sets("count 2")).await;
-    assert_eq!(snapshot(&cluster, "notes").as_deref(), Some("count 2"));
-    sets("count 3").await;
-    assert_eq!(stored_text(&mut connect_to_owner(&cluster, "notes"), "notes"), "count 3");
+    assert!(!TestRoom::new(&store.client).save(StateRequirement::None, types).await);
+    store.log(&append_text(&ana, "words")).await;
+    store.assert_snapshot("count 0\n").await;
+
+    store.set("count 3\n").await;
+    assert_eq!(store.text(), "count 3\nwords");
+    store.log(&append_text(&ana, " and more")).await;
+    store.assert_snapshot("count 3\nwords").await;
+}
+
+#[tokio::test]
+async fn snapshot_names_an_edit_that_is_still_being_published() {
+    let store = Store::start().await;
+    let update = append_text(&new_doc(), "count 0\n");
+    let types = async |room: &mut Room| {
+        let author = room.join(Outbox::default(), false).unwrap();
+        let edit = ValidatedEdit { update: update.clone().into(), ..ValidatedEdit::default() };
+        room.request(author, RoomRequest::Edit(edit), Instant::now(), &mut Effects::default());
+    };
+    assert!(!TestRoom::new(&store.client).save(StateRequirement::None, types).await);
+    store.assert_snapshot("count 0\n").await;
+
+    store.set("count 3\n").await;
+    assert_eq!(store.text(), "count 3\n");
+    store.log(&update).await;
+    assert_eq!(store.text(), "count 3\n");
+    store.assert_snapshot("count 3\n").await;
+}
+
+#[tokio::test]
+async fn snapshot_names_an_unlogged_edit_and_the_pending_entry_that_it_unblocks() {
+    let store = Store::start().await;
+    let ana = new_doc();
+    let unlogged = append_text(&ana, "count ");
+    store.log(&append_text(&ana, "0\n")).await;
+    let publishes = async |room: &mut Room| deliver(room, &unlogged);
+    assert!(!TestRoom::new(&store.client).save(StateRequirement::None, publishes).await);
+    store.assert_snapshot("count 0\n").await;
+
+    store.set("count 3\n").await;
+    assert_eq!(store.text(), "count 3\n");
+}
+
+#[tokio::test]
+async fn large_edit_during_a_save_is_written_to_the_state() {
+    let store = Store::start().await;
+    let paste = "word ".repeat(10_000);
+    let pastes = async |room: &mut Room| deliver(room, &append_text(&new_doc(), &paste));
+    assert!(TestRoom::new(&store.client).save(StateRequirement::None, pastes).await);
+    store.assert_snapshot(&paste).await;
+}
+
+#[tokio::test]
+async fn state_is_written_if_the_log_loses_an_entry_that_the_save_has_read() {
+    let store = Store::start().await;
+    let entry = store.log(&append_text(&new_doc(), "count 0\n")).await;
+    let fails_over = async |_: &mut Room| store.lose(entry).await;
+    assert!(TestRoom::new(&store.client).save(StateRequirement::None, fails_over).await);
+    store.assert_snapshot("count 0\n").await;
+}
+
+#[tokio::test]
+async fn snapshot_with_an_inexact_position_does_not_corrupt_the_text() {
+    let store = Store::start().await;
+    let ana = new_doc();
+    store.log(&append_text(&ana, "count 0\n")).await;
+    TestRoom::new(&store.client).save(StateRequirement::None, async |_| {}).await;
+    // Earlier versions could record the position from before the edit.
+    store.client.call(Command::new("HSET").key(notes().meta_key()).arg("shows").arg("0-0")).await.unwrap();
+    store.log(&append_text(&ana, "words")).await;
+
+    store.set("count 3\n").await;
+    assert_eq!(store.text(), "count 3\nwords");
+    store.assert_snapshot("count 3\nwords").await;
 }

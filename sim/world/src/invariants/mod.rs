@@ -9,6 +9,7 @@
 //! - [`authors`]: the document contains every saved word and no spurious words, and each author's words are
 //!   in order.
 //! - [`announced`]: every saved edit reaches the snapshot, the search index and a webhook.
+//! - [`snapshots`]: every snapshot identifies exactly the edits that it contains.
 //! - [`liveness`]: saving continues while a majority is healthy.
 //! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
@@ -27,6 +28,7 @@ pub(crate) mod memory;
 pub(crate) mod one_writer;
 pub(crate) mod prefix;
 pub(crate) mod saved;
+pub(crate) mod snapshots;
 
 use std::rc::Rc;
 
