@@ -8,7 +8,7 @@ use shared::protocol::Message;
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::{TestResponse, send};
-use crate::support::resp::wait_for_snapshot;
+use crate::support::resp::{connect_to_owner, wait_for_snapshot};
 use crate::support::team::{TestUser, new_object_store};
 use crate::support::tokens::{
     SECRET, ed25519_signer, forge_token, hmac_signer, pem, seconds_from_now, token, write_keys,
@@ -428,6 +428,8 @@ async fn setup() -> (ServiceFixture, String) {
     let mut options: Vec<&str> = keys.iter().map(String::as_str).collect();
     let objects = new_object_store(cluster.dir().path());
     options.extend(["--objects", &objects, "--allow-origin", "https://app.example", "--save-every", "50ms"]);
+    // Closing a document writes its state, which would be mistaken for a change made by a rejected request.
+    options.extend(["--idle-after", "24h"]);
     let stage = ServiceFixture::with_cluster(cluster, &options);
     let (address, bearer) = (stage.address(), format!("Bearer {}", admin_token()));
     let ask = |method: &str, path: &str, body: Value| -> TestResponse {
@@ -441,6 +443,11 @@ async fn setup() -> (ServiceFixture, String) {
         ana.wait_for_echo().await;
         // Wait for the save, which could otherwise be mistaken for a change made by a rejected request.
         wait_for_snapshot(&stage.cluster, id, "ours");
+        wait::until("a save has found the edit in the log", || {
+            let shows =
+                connect_to_owner(&stage.cluster, id).call(&["HGET", &format!("doc:{{{id}}}:meta"), "shows"]);
+            shows.as_str().is_some_and(|shows| !shows.contains("update:"))
+        });
     }
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
     assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
@@ -448,10 +455,10 @@ async fn setup() -> (ServiceFixture, String) {
     let path = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &path, json!({})).status, 204);
     let revoked = link["address"].as_str().unwrap().split_once('#').unwrap().1.to_owned();
-    wait::until("everything is saved", || {
-        let before = state(&stage);
-        std::thread::sleep(std::time::Duration::from_millis(200));
-        state(&stage) == before
+    wait::until("the background work is done", || {
+        let keys = state(&stage).pop().unwrap();
+        let exists = |key: &str| keys.as_array().unwrap().contains(&json!(key));
+        exists("docs:trash-clock") && exists("docs:explicit-permissions") && !exists("docs:revocations")
     });
     (stage, revoked)
 }
