@@ -33,7 +33,7 @@ const IDLE_AFTER: Duration = Duration::from_secs(60);
 
 /// Interval between empty keepalive messages. A y-websocket client reconnects after 30 s without a message,
 /// and pings do not count.
-pub(super) const REASSURE_EVERY: Duration = Duration::from_secs(15);
+const REASSURE_EVERY: Duration = Duration::from_secs(15);
 
 /// The delay after a room query, as a multiple of the time the query took. This limits each client to a fifth
 /// of the room's processing time.

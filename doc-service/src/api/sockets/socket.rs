@@ -2,7 +2,7 @@
 //! timeouts.
 
 use std::convert::Infallible;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket};
@@ -18,14 +18,14 @@ use shared::protocol;
 use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
-use super::connection::{ConnectionState, Output, REASSURE_EVERY, TICK_EVERY, keepalive_message};
+use super::connection::{ConnectionState, Output, TICK_EVERY, keepalive_message};
 use super::direct::{DirectWebSocket, finish_writes};
 use super::heartbeat::HeartbeatMode;
 use super::incoming::{self, InboundLimiter};
 use super::redactor::Redactor;
 use crate::auth::{AccessRole, Authorization};
+use crate::room::RoomRequest;
 use crate::room::registry::Membership;
-use crate::room::{RoomQuery, RoomRequest};
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
@@ -230,14 +230,13 @@ async fn read(
     }
 }
 
-/// Waits for the room to respond to a query. Returns the elapsed time, or `None` if the room has closed.
-/// Sends keepalives in the meantime so that the client does not time out when many clients query a large
-/// document at once.
-async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -> Option<Duration> {
-    let mut asked = pin!(member.query(question));
+/// Awaits work that blocks the connection's reader, and so its ticks. Sends keepalives in the meantime,
+/// because a client reconnects if it receives nothing, for example while its large paste is being paced.
+async fn with_keepalives<F: Future>(outbox: &Outbox, mut work: Pin<Box<F>>) -> F::Output {
     loop {
-        match timeout(REASSURE_EVERY, asked.as_mut()).await {
-            Ok(took) => return took,
+        // The next regular keepalive may be almost due, so wait only as long as a tick would.
+        match timeout(TICK_EVERY, work.as_mut()).await {
+            Ok(output) => return output,
             Err(_) => _ = outbox.push(&[keepalive_message()]),
         }
     }
@@ -256,17 +255,18 @@ pub(super) async fn execute(
         match output {
             Output::Room(request) => is_open = member.request(request).await,
             Output::Ask(question) => {
-                Box::pin(authorization.throttle()).await;
-                let took = Box::pin(query_room(member, question, outbox)).await;
-                match took {
+                with_keepalives(outbox, Box::pin(authorization.throttle())).await;
+                match with_keepalives(outbox, Box::pin(member.query(question))).await {
                     Some(took) => connection.on_query_done(took, Instant::now()),
                     None => is_open = false,
                 }
             }
-            Output::Cut { update, is_answer } => is_open = member.send_in_chunks(update, is_answer).await?,
+            Output::Cut { update, is_answer } => {
+                is_open = with_keepalives(outbox, Box::pin(member.send_in_chunks(update, is_answer))).await?;
+            }
             Output::Send(message) => _ = outbox.push(&[message]),
             Output::Ping => outbox.ping(),
-            Output::Wait(time) => sleep(time).await,
+            Output::Wait(time) => with_keepalives(outbox, Box::pin(sleep(time))).await,
             Output::Close(reason) => return Err(reason),
         }
         if !is_open {
@@ -393,4 +393,20 @@ pub async fn close_gracefully(
         }
     };
     let _ = timeout(CLOSE_DEADLINE, farewell).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn client_receives_keepalives_while_its_reader_is_blocked() {
+        let outbox = Outbox::default();
+        with_keepalives(&outbox, Box::pin(sleep(TICK_EVERY / 2))).await;
+        assert_eq!(outbox.bytes(), 0);
+
+        with_keepalives(&outbox, Box::pin(sleep(TICK_EVERY * 7 / 2))).await;
+        let keepalives = vec![OutboxFrame::Message(keepalive_message()); 3];
+        assert_eq!(outbox.wait().await, WriterAction::Frames(keepalives.into()));
+    }
 }
