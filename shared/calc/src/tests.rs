@@ -521,3 +521,15 @@ fn not_equal_excludes_matching_text_or_gives_an_error() {
         assert_eq!(fixture.displayed("C1"), result, "{formula}");
     }
 }
+
+#[test]
+fn negative_zero_in_a_cell_is_joined_without_its_sign() {
+    let mut fixture = Fixture::new();
+    fixture.put(FIRST_SHEET, "A1", "=ROUND(-0.4,0)");
+    fixture.put(FIRST_SHEET, "A2", "=-{0;0}");
+    let cases = [("=A1&A3", "00"), ("=CONCAT(A1:A3)", "000"), ("=TEXTJOIN(\",\",TRUE,A1:A3)", "0,0,0")];
+    for (formula, expected) in cases {
+        fixture.put(FIRST_SHEET, "B1", formula);
+        assert_eq!(fixture.displayed("B1"), expected, "{formula}");
+    }
+}

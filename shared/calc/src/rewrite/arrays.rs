@@ -252,7 +252,9 @@ impl Rewriter {
         if has_trait(name, FunctionTrait::Spread) {
             return Ok(self.rewrite_dispersion(name, args));
         }
-        let computed = |node: &Node| self.shape(node) != ValueShape::One && !is_reference(node);
+        // `CONCAT` must convert the numbers in a range too.
+        let computed =
+            |node: &Node| self.shape(node) != ValueShape::One && (name == "CONCAT" || !is_reference(node));
         if !args.iter().any(computed) {
             return Ok(None);
         }

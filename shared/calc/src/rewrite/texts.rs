@@ -9,7 +9,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::number_format::to_excel_precision;
 
 use super::Rewriter;
-use super::shape::{StaticType, ValueShape, static_type};
+use super::shape::{StaticType, ValueShape, function_name, static_type};
 use crate::formatter::{ANSWER, BETWEEN, END, FAILED, QUESTION};
 use crate::input::ANSWERS;
 
@@ -20,7 +20,7 @@ impl Rewriter {
             return Node::NumberKind(to_excel_precision(number, 15));
         }
         let kind = static_type(&node);
-        if kind == StaticType::Short {
+        if kind == StaticType::Short && !may_be_negative_zero(&node) {
             return node;
         }
         let shape = self.shape(&node);
@@ -47,8 +47,8 @@ impl Rewriter {
         };
         let is_plain = matches!(format, Node::StringKind(code) if is_simple_format(code));
         let guess = if is_plain { "TEXT(_a,_b)" } else { "NA()" };
-        // An empty cell is 0, but an empty string is not.
-        let pair = format!("IF(_a&\"\"=\"\",IF(_a=0,0,\"\"),_a)&\"{BETWEEN}\"&_b");
+        // An empty cell and -0 become 0, but the strings that look like them do not.
+        let pair = format!("IF((_a&\"\"=\"\")+(_a&\"\"=\"-0\"),IF(_a=0,0,_a),_a)&\"{BETWEEN}\"&_b");
         let found = format!("TEXTBEFORE(TEXTAFTER(_c,_v&\"{ANSWER}\"),\"{QUESTION}\")");
         let parts = [value.clone(), format.clone(), answers];
         if self.shape(value) == ValueShape::One && self.shape(format) == ValueShape::One {
@@ -66,6 +66,19 @@ impl Rewriter {
              MAP(_y&LEFT(_a&_b,0),LAMBDA(_z,IF(_z=\"{FAILED}\",#VALUE!,_z))))"
         );
         self.fill(&template, &parts)
+    }
+}
+
+/// Returns true if a [`StaticType::Short`] node may yield -0, which the engine prints with its sign.
+fn may_be_negative_zero(node: &Node) -> bool {
+    match node {
+        Node::UnaryKind { right, .. } => **right == Node::NumberKind(0.0),
+        Node::FunctionKind { args, .. } => match &*function_name(node) {
+            "INT" | "QUOTIENT" | "RANDBETWEEN" | "ROUND" | "ROUNDDOWN" | "ROUNDUP" => true,
+            "IF" | "IFERROR" | "IFNA" | "LET" => args.iter().any(may_be_negative_zero),
+            _ => false,
+        },
+        _ => false,
     }
 }
 
