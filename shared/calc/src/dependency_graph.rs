@@ -43,12 +43,23 @@ pub(super) struct DependencyGraph {
 /// A range on one sheet, in engine coordinates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CellRange {
-    sheet: u32,
-    first: (i32, i32),
-    last: (i32, i32),
+    pub(super) sheet: u32,
+    /// The row and column of the top left cell.
+    pub(super) first: (i32, i32),
+    /// The row and column of the bottom right cell.
+    pub(super) last: (i32, i32),
 }
 
 impl CellRange {
+    pub(super) fn cell((sheet, row, col): Address) -> CellRange {
+        CellRange { sheet, first: (row, col), last: (row, col) }
+    }
+
+    /// Returns a range that contains every possible cell of a sheet.
+    pub(super) fn whole_sheet(sheet: u32) -> CellRange {
+        CellRange { sheet, first: (1, 1), last: (i32::MAX, i32::MAX) }
+    }
+
     pub(super) fn len(&self) -> usize {
         let lines = |first: i32, last: i32| last.abs_diff(first) as usize + 1;
         lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
@@ -140,8 +151,7 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
                 if has_trait(&name, FunctionTrait::Criteria) {
                     found.extend(criteria_ranges(&name, args, at)?);
                 } else if has_trait(&name, FunctionTrait::Volatile) {
-                    let (sheet, row, col) = CLOCK;
-                    found.push(CellRange { sheet, first: (row, col), last: (row, col) });
+                    found.push(CellRange::cell(CLOCK));
                 } else if has_trait(&name, FunctionTrait::Opaque) {
                     return None;
                 }
@@ -155,7 +165,7 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
 
 /// Returns a criteria function's ranges, each resized to match the largest. Returns `None` if any of the
 /// ranges is computed dynamically.
-fn criteria_ranges(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
+pub(super) fn criteria_ranges(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
     let is_range = |(place, _): &(usize, &Node)| !is_criterion(name, *place);
     let ranges = args.iter().enumerate().filter(is_range).map(|(_, arg)| range(arg, at));
     let mut ranges: Vec<CellRange> = ranges.collect::<Option<_>>()?;
@@ -168,7 +178,7 @@ fn criteria_ranges(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<Cell
 }
 
 /// Resolves a reference in a cell's formula. `None` if the node is not a reference.
-fn range(node: &Node, at: (i32, i32)) -> Option<CellRange> {
+pub(super) fn range(node: &Node, at: (i32, i32)) -> Option<CellRange> {
     let place =
         |line: i32, is_absolute: bool, own: i32| if is_absolute { line } else { line.saturating_add(own) };
     match node {

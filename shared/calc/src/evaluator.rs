@@ -9,6 +9,7 @@ use shared::limits::{CALCULATED_BYTES_MAX, CALCULATED_CELLS_MAX, CELL_TEXT_BYTES
 use super::EngineError;
 use super::input::{CellInput, InputValue, WorkbookInput};
 use super::ironcalc::IronCalc;
+use super::uncalculated::ComputedReferences;
 use super::value::{CalcValue, LIMIT_ERROR};
 
 /// Input to one calculation.
@@ -43,6 +44,13 @@ pub struct ComputedCell {
     pub col: usize,
     /// The cell's value.
     pub value: CalcValue,
+}
+
+impl ComputedCell {
+    /// Returns [`LIMIT_ERROR`] as the value of the cell at this sheet, row and column.
+    pub(super) fn uncalculated((sheet, row, col): (usize, usize, usize)) -> ComputedCell {
+        ComputedCell { sheet, row, col, value: CalcValue::Error(LIMIT_ERROR.to_owned()) }
+    }
 }
 
 /// Evaluates formulas on the calling thread, which must have a stack size of at least
@@ -81,21 +89,24 @@ impl Evaluator {
         }
         if let Some((sheet, row, col)) = batch.alone {
             engine.evaluate_in_isolation(sheet, row, col);
-            values(engine, std::iter::once((sheet, row, col)), &mut self.bytes)?;
+            values(engine, std::iter::once((sheet, row, col)), &BTreeSet::new(), &mut self.bytes)?;
             return Ok(CalcOutcome::default());
         }
         if !is_new
             && let Some(dependents) = engine.evaluate_dependents(&batch.edits)
-            && let Ok(values) = values(engine, dependents.into_iter(), &mut self.bytes)
+            && let Ok(values) = values(engine, dependents.into_iter(), &BTreeSet::new(), &mut self.bytes)
         {
             return Ok(CalcOutcome { values, is_partial: true });
         }
         super::what_if::evaluate(engine, self.formulas.iter().map(BTreeSet::len).sum());
         engine.evaluate();
         self.bytes = 0;
+
+        let uncalculated = engine.uncalculated_formulas(ComputedReferences::Assume);
         let sheets = self.formulas.iter().enumerate();
         let all = sheets.flat_map(|(sheet, cells)| cells.iter().map(move |(row, col)| (sheet, *row, *col)));
-        Ok(CalcOutcome { values: values(engine, all, &mut self.bytes)?, is_partial: false })
+        let values = values(engine, all, &uncalculated, &mut self.bytes)?;
+        Ok(CalcOutcome { values, is_partial: false })
     }
 
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
@@ -118,10 +129,15 @@ impl Evaluator {
 fn values(
     engine: &IronCalc,
     formulas: impl Iterator<Item = (usize, usize, usize)>,
+    uncalculated: &BTreeSet<(usize, usize, usize)>,
     bytes: &mut usize,
 ) -> Result<Vec<ComputedCell>, EngineError> {
     let mut values = Vec::new();
     for (sheet, first_row, first_col) in formulas {
+        if uncalculated.contains(&(sheet, first_row, first_col)) {
+            values.push(ComputedCell::uncalculated((sheet, first_row, first_col)));
+            continue;
+        }
         let (rows, cols) = engine.extent(sheet, first_row, first_col);
         let cells = rows.saturating_mul(cols);
         let spills = cells <= SPILL_CELLS_MAX && values.len() + cells <= CALCULATED_CELLS_MAX;

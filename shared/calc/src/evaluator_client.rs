@@ -5,7 +5,7 @@
 //!
 //! The engine can crash at any time, because a formula can exceed the resource limits (see
 //! [`process`](super::process)). The evaluator then finds the offending formula and sets its value to
-//! [`LIMIT_ERROR`]. If no single formula is responsible, all formulas show this error.
+//! `#LIMIT!`. If no single formula is responsible, all formulas show this error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,7 +23,7 @@ use super::limits::{self, CellCoords, ExcludedFormulas};
 use super::pool::{EngineExited, RunningEngine};
 use super::process::{Canceller, Program};
 use super::rule_formulas::{RuleEvaluator, VisibleCells};
-use super::value::{CalcValue, LIMIT_ERROR, Values};
+use super::value::{CalcValue, Values};
 use super::work_queue::{CalcWorkItem, Edits, Slot, WorkQueue};
 
 /// Maximum number of edited cells that are sent individually. Beyond that, copying the whole workbook is
@@ -457,13 +457,8 @@ impl Worker {
             }
             Err(EngineExited) => {
                 self.engine.unload();
-                let error = |(sheet, row, col)| ComputedCell {
-                    sheet,
-                    row,
-                    col,
-                    value: CalcValue::Error(LIMIT_ERROR.into()),
-                };
-                Some(self.index_by_cell(Values::default(), self.workbook.formulas().map(error)))
+                let errors = self.workbook.formulas().map(ComputedCell::uncalculated);
+                Some(self.index_by_cell(Values::default(), errors))
             }
         }
     }

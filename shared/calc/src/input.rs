@@ -7,7 +7,7 @@ use rustidocs_sheet::{Cell, CellKey, Order, Sheet, SheetId, Workbook, formula};
 use shared::limits::{FORMULA_NESTING_MAX, SHEET_NAMES_MAX};
 
 use super::subtotals::SkippedRows;
-use super::value::CalcValue;
+use super::value::{CalcValue, LIMIT_ERROR};
 
 /// Name of the engine's last sheet, which holds metadata. It has one row for each of the other sheets, with
 /// that sheet's used row count, name and internal name. It also stores the defined names and their formulas.
@@ -34,8 +34,10 @@ pub enum InputValue {
     Formula(Arc<str>),
     /// A formula that is too long or too deeply nested for the engine.
     Refused,
-    /// A formula excluded for using too much time or memory.
+    /// A single value that could not be calculated within the limits.
     OverLimit,
+    /// A formula excluded for using too much time or memory.
+    Excluded(Arc<str>),
 }
 
 /// One cell.
@@ -169,7 +171,10 @@ impl CellInput {
 impl InputValue {
     /// Returns true if the cell's value is computed by the engine.
     pub fn is_formula(&self) -> bool {
-        matches!(self, InputValue::Formula(_) | InputValue::Refused | InputValue::OverLimit)
+        matches!(
+            self,
+            InputValue::Formula(_) | InputValue::Refused | InputValue::OverLimit | InputValue::Excluded(_)
+        )
     }
 
     fn from_cell(workbook: &Workbook, sheet: &Sheet, row: usize, cell: &Cell) -> InputValue {
@@ -190,12 +195,16 @@ impl InputValue {
             CalcValue::Number(number) => InputValue::Number(number),
             CalcValue::Text(text) => InputValue::Text(text.into()),
             CalcValue::Bool(value) => InputValue::Bool(value),
-            CalcValue::Error(error) => InputValue::Formula(format!("={error}").into()),
+            CalcValue::Error(error) => InputValue::formula(format!("={error}")),
         })
     }
 
     /// Builds the input from a formula in engine syntax.
     pub(super) fn formula(shown: String) -> InputValue {
+        // This is how an uncalculated cell is pasted as a value.
+        if shown.strip_prefix('=') == Some(LIMIT_ERROR) {
+            return InputValue::OverLimit;
+        }
         if is_within_limits(&shown) { InputValue::Formula(shown.into()) } else { InputValue::Refused }
     }
 }

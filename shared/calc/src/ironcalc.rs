@@ -1,4 +1,6 @@
-//! The engine, based on ironcalc_base.
+//! The engine, based on ironcalc_base. `limits`: cells that could not be calculated.
+
+mod limits;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
@@ -49,9 +51,11 @@ pub struct IronCalc {
     skipped: Vec<SkippedRows>,
     /// True if circular references are calculated iteratively until they converge.
     iterates: bool,
-    /// True if any cell is an [`InputValue::OverLimit`]. The engine has no corresponding error, so `#NULL!`
-    /// is used instead.
+    /// True if any cell has been uncalculated since the workbook was loaded. The engine has no corresponding
+    /// error, so `#NULL!` is used instead.
     has_limits: bool,
+    /// The uncalculated cells. The value is true if the cell's formula may return an array.
+    uncalculated: BTreeMap<Address, bool>,
     /// True if any edit could change every result, which is the case when a spill is blocked or a spill cell
     /// has been edited.
     is_tangled: bool,
@@ -91,6 +95,7 @@ impl IronCalc {
             skipped: Vec::new(),
             iterates: false,
             has_limits: false,
+            uncalculated: BTreeMap::new(),
             is_tangled: false,
             steps: None,
             what_if: BTreeMap::new(),
@@ -104,7 +109,7 @@ impl IronCalc {
         edits: &[(usize, CellInput)],
     ) -> Option<Vec<(usize, usize, usize)>> {
         std::mem::take(&mut self.unrecorded).iter().for_each(|(formula, at)| self.reads.add(formula, *at));
-        if self.is_tangled || self.iterates || !self.what_if.is_empty() {
+        if self.is_tangled || self.iterates || self.has_limits || !self.what_if.is_empty() {
             return None;
         }
         let edited = edits.iter().map(|(sheet, cell)| address(*sheet, cell.row, cell.col));
@@ -138,7 +143,7 @@ impl IronCalc {
     }
 
     /// Calculates the workbook with other values in some cells, calls `read`, and restores those cells. Does
-    /// nothing if one of them is part of an array.
+    /// nothing if one of them is part of an array. None of them may be uncalculated.
     pub(super) fn evaluate_with(&mut self, inputs: &[(Location, InputValue)], read: impl FnOnce(&IronCalc)) {
         let saved = inputs.iter().map(|&((sheet, row, col), _)| {
             let cell = self.cell(sheet, row, col).unwrap_or(Cell::EmptyCell { s: 0 });
@@ -151,6 +156,7 @@ impl IronCalc {
         read(self);
         for ((sheet, row, col), cell) in saved {
             self.model.workbook.worksheets[sheet as usize].sheet_data.set_cell(row, col, cell);
+            self.uncalculated.remove(&(sheet, row, col));
         }
     }
 
@@ -166,6 +172,7 @@ impl IronCalc {
         col: usize,
         input: &InputValue,
     ) -> Result<(), EngineError> {
+        self.uncalculated.remove(&address(sheet, row, col));
         if let InputValue::Formula(formula) = input
             && let Some(arguments) = what_if::parse(formula, sheet)
         {
@@ -179,10 +186,8 @@ impl IronCalc {
             InputValue::Text(text) => model.update_cell_with_text(sheet, row, col, &swap(text)),
             InputValue::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
             InputValue::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
-            InputValue::OverLimit => {
-                self.has_limits = true;
-                model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
-            }
+            InputValue::OverLimit => self.set_uncalculated((sheet, row, col), None),
+            InputValue::Excluded(formula) => self.set_uncalculated((sheet, row, col), Some(formula)),
             InputValue::Formula(formula) => self
                 .set_formula(sheet, row, col, &swap_in_literals(formula))
                 .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned())),
@@ -443,7 +448,7 @@ impl IronCalc {
             },
             Some(Cell::SpillCell { v, .. }) => match v {
                 SpillValue::Boolean(value) => CalcValue::Bool(value),
-                SpillValue::Number(number) => CalcValue::Number(number),
+                SpillValue::Number(number) => CalcValue::Number(number + 0.0),
                 SpillValue::Text(text) => CalcValue::Text(swap(&text).into()),
                 SpillValue::Error(ei) => error(ei),
             },

@@ -27,6 +27,7 @@
 //! - `stepwise`: computes one formula at a time, and iterates circular references. `formatter`: `TEXT`.
 //! - `what_if`: what-if data tables. `formula_text`: `FORMULATEXT`.
 //! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
+//! - `uncalculated`: finds the formulas that depend on such a formula.
 //! - [`input`]: the engine's input, in which cells and references are identified by position. [`subtotals`]:
 //!   the rows that `SUBTOTAL` ignores.
 //! - [`value`]: cell values. `imported_values`: reuses the values that an import has calculated.
@@ -53,6 +54,7 @@ mod rewrite;
 mod rule_formulas;
 mod stepwise;
 pub mod subtotals;
+mod uncalculated;
 pub mod value;
 pub mod view;
 mod what_if;
@@ -85,3 +87,5 @@ mod dependents_tests;
 mod rules_tests;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod uncalculated_tests;

@@ -53,8 +53,11 @@ impl ExcludedFormulas {
     pub(super) fn exclude_from(&self, workbook: &Arc<WorkbookInput>) -> Arc<WorkbookInput> {
         let mut workbook = workbook.clone();
         for (sheet, row, col) in &self.cells {
-            if let Some(sheet) = Arc::make_mut(&mut workbook).sheets.get_mut(*sheet) {
-                sheet.cells.insert((*row as u32, *col as u32), InputValue::OverLimit);
+            if let Some(sheet) = Arc::make_mut(&mut workbook).sheets.get_mut(*sheet)
+                && let Some(input) = sheet.cells.get_mut(&(*row as u32, *col as u32))
+                && let InputValue::Formula(formula) = input
+            {
+                *input = InputValue::Excluded(formula.clone());
             }
         }
         workbook

@@ -128,6 +128,8 @@ impl RuleEvaluator {
                 }
             }
         }
+        let mut results = found.sheets.values().flat_map(BTreeMap::values);
+        found.is_incomplete |= results.any(CalcValue::is_uncalculated);
         found
     }
 }

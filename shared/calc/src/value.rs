@@ -27,6 +27,12 @@ pub enum CalcValue {
 }
 
 impl CalcValue {
+    /// Returns true for [`LIMIT_ERROR`]. Unlike other errors, it means that the real value is unknown, so it
+    /// must never be skipped.
+    pub fn is_uncalculated(&self) -> bool {
+        matches!(self, CalcValue::Error(error) if error == LIMIT_ERROR)
+    }
+
     /// Formats the value for display. Without a number format, numbers use their shortest form.
     pub fn format_for_display(&self, number_format: Option<&str>, locale: &Locale) -> String {
         match self {
@@ -79,7 +85,7 @@ pub struct Values {
 pub(super) struct RuleValues {
     /// The results other than FALSE, by sheet, rule id and cell.
     pub(super) sheets: BTreeMap<SheetId, BTreeMap<(Arc<str>, CellKey), CalcValue>>,
-    /// True if a rule was skipped because of a limit.
+    /// True if a rule was skipped because it exceeded a limit, or depends on a cell that did.
     pub(super) is_incomplete: bool,
 }
 
@@ -87,6 +93,12 @@ impl Values {
     /// Returns the value of a formula or spill cell, or `None` if not yet computed.
     pub fn formula_value(&self, sheet: &str, cell: CellKey) -> Option<&CalcValue> {
         self.sheets.get(sheet)?.get(&cell)
+    }
+
+    /// Returns true if a cell shows [`LIMIT_ERROR`].
+    pub fn is_uncalculated(&self, sheet: &Sheet, cell: CellKey) -> bool {
+        self.formula_value(sheet.id(), cell).is_some_and(CalcValue::is_uncalculated)
+            && matches!(sheet.cell(cell), Some(Cell::Formula(_)) | None)
     }
 
     /// Returns the cells of a sheet with computed values, in no particular order.

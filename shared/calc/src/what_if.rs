@@ -11,6 +11,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::input::{InputValue, parse_sheet_index};
 use crate::ironcalc::IronCalc;
+use crate::uncalculated::ComputedReferences;
 
 /// Limits on the extra work per calculation, since every scenario recalculates the workbook: the number of
 /// formula evaluations, and the CPU time. Beyond them, the tables show `#LIMIT!`.
@@ -38,17 +39,28 @@ pub(super) fn parse(formula: &str, own: usize) -> Option<Vec<Location>> {
 
 /// Calculates the tables in a workbook with this many formulas, and stores their results as constants.
 pub(super) fn evaluate(engine: &mut IronCalc, formulas: usize) {
-    let used = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default();
-    let (deadline, calls) = (used() + TIMEOUT, engine.what_if.clone());
-    let mut scenarios: BTreeMap<&[Location], Vec<(Location, Location)>> = BTreeMap::new();
-    for (at, arguments) in &calls {
-        scenarios.entry(&arguments[1..]).or_default().push((*at, arguments[0]));
-        // A table that depends on a table gets this error too, instead of an outdated value.
-        engine.put(*at, &InputValue::OverLimit);
-    }
-    if calls.is_empty() || scenarios.len() * formulas.saturating_sub(calls.len()) > EVALUATIONS_MAX {
+    if engine.what_if.is_empty() {
         return;
     }
+    let used = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default();
+    let (deadline, calls) = (used() + TIMEOUT, engine.what_if.clone());
+    for at in calls.keys() {
+        engine.put(*at, &InputValue::OverLimit);
+    }
+
+    // A table that depends on a table or on an uncalculated cell keeps that error. Computed references must
+    // be ignored here, or a single `OFFSET` would make every table depend on itself.
+    let uncalculated = engine.uncalculated_formulas(ComputedReferences::Ignore);
+    let mut scenarios: BTreeMap<&[Location], Vec<(Location, Location)>> = BTreeMap::new();
+    for (at, arguments) in &calls {
+        if !arguments.iter().any(|argument| uncalculated.contains(argument)) {
+            scenarios.entry(&arguments[1..]).or_default().push((*at, arguments[0]));
+        }
+    }
+    if scenarios.is_empty() || scenarios.len() * formulas.saturating_sub(calls.len()) > EVALUATIONS_MAX {
+        return;
+    }
+
     let read = |engine: &IronCalc, (sheet, row, col)| {
         InputValue::constant(engine.value(sheet, row, col)).unwrap_or(InputValue::Number(0.0))
     };

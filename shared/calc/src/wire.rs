@@ -31,6 +31,8 @@ mod tests {
             any::<bool>().prop_map(InputValue::Bool),
             "=.{0,9}".prop_map(|text| InputValue::Formula(text.into())),
             Just(InputValue::Refused),
+            Just(InputValue::OverLimit),
+            Just(InputValue::Excluded("=A1".into())),
         ]
     }
 

@@ -84,6 +84,9 @@ pub enum CommandRejection {
     /// A condition's threshold is neither a number nor a date.
     #[error("the value must be a number or a date")]
     NoNumber,
+    /// The command must compare values, and one of them shows `#LIMIT!`.
+    #[error("some of the data could not be calculated (#LIMIT!)")]
+    Uncalculated,
     /// The values have more rows or columns than the target range.
     #[error("the values do not fit in the range")]
     Overflow,
@@ -166,6 +169,7 @@ impl CommandRejection {
             CommandRejection::NotListed => ErrorCode::NotListed,
             CommandRejection::NoTable => ErrorCode::NoData,
             CommandRejection::NoNumber => ErrorCode::NotANumber,
+            CommandRejection::Uncalculated => ErrorCode::Uncalculated,
             CommandRejection::Overflow => ErrorCode::Overflow,
             CommandRejection::Value { reason, .. } => reason.code(),
             CommandRejection::Record { code, .. } => code.clone(),

@@ -163,13 +163,14 @@ impl<'w> RecordList<'w> {
     ///
     /// # Errors
     ///
-    /// Fails if the column does not exist.
+    /// Fails if the column does not exist, or if one of its values could not be calculated.
     pub fn index(&self, values: &Values, column: &str) -> Result<ColumnIndex, CommandRejection> {
         let col = self.column(column)?;
         let mut index = HashMap::<_, BTreeSet<_>>::new();
         for (row, key) in self.rows().filter_map(|row| Some((row, self.sheet.key_at(row, col)?))) {
             let text = match values.cell_value(self.sheet, key) {
                 CalcValue::Number(number) => number_key(number),
+                other if other.is_uncalculated() => return Err(CommandRejection::Uncalculated),
                 other => other.format_for_display(None, self.sheet.locale()),
             };
             index.entry(text).or_default().insert(row);

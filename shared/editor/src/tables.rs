@@ -166,7 +166,15 @@ impl<'a> Table<'a> {
     fn sort_by_keys(&self, user: &EditorUser, keys: &[SortKey]) -> Result<SheetAction, CommandRejection> {
         let data = self.data()?;
         user.bounds.check_cells(data.rows().saturating_mul(keys.len()))?;
-        Ok(SheetAction::Sort(data, self.values.sorted_rows(self.scope.sheet, data, keys)))
+
+        let sheet = self.scope.sheet;
+        for key in keys {
+            let mut cells = (data.first_row..=data.last_row).filter_map(|row| sheet.key_at(row, key.col));
+            if cells.any(|cell| self.values.is_uncalculated(sheet, cell)) {
+                return Err(CommandRejection::Uncalculated);
+            }
+        }
+        Ok(SheetAction::Sort(data, self.values.sorted_rows(sheet, data, keys)))
     }
 
     /// Returns the table's data, and the rows that repeat an earlier row in these columns. An empty list

@@ -199,6 +199,8 @@ error_codes! {
     InvalidColor = "no_color", 422;
     /// The value is not a number or a date.
     NotANumber = "no_number", 422;
+    /// The result depends on a cell that could not be calculated (`#LIMIT!`).
+    Uncalculated = "uncalculated", 422;
     /// The value is not in the cell's drop-down list.
     NotListed = "not_listed", 422;
     /// The range contains no data.

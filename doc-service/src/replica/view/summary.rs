@@ -3,7 +3,7 @@
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_sheet::{Position, Sheet, Workbook, format};
+use rustidocs_sheet::{Position, Sheet, Workbook};
 
 use super::view_update::Summary;
 
@@ -51,11 +51,11 @@ impl Summarizer {
             return Ok(Some(Summary::default()));
         }
         self.cells_left = self.cells_left.checked_sub(range.cell_count()).ok_or(SummaryDeferred)?;
-        let show = |number| format::format_value(number, None, &workbook.input_context().locale);
+        let locale = &workbook.input_context().locale;
         let summary = values.summary(sheet, range);
         Ok(Some(summary.map_or_else(Summary::default, |summary| Summary {
-            sum: show(summary.sum),
-            average: show(summary.average()),
+            sum: summary.sum_text(locale),
+            average: summary.average_text(locale),
             count: summary.count,
         })))
     }

@@ -170,6 +170,8 @@ export function errorMessage(problem: Problem): string {
       return tr('A table needs a header row and at least one data row, and can’t overlap another table.')
     case 'no_link':
       return tr('Links must start with https://, http://, mailto:, or #.')
+    case 'uncalculated':
+      return tr('Some of the data couldn’t be calculated (#LIMIT!).')
     case 'no_number':
       return tr('Enter a number or date.')
     case 'not_listed':

@@ -52,10 +52,10 @@ mod texts;
 mod whole_columns;
 
 pub(super) use self::cancellation::formulas_with_cancellation_error;
-use self::children::for_each_child;
+pub(super) use self::children::for_each_child;
 pub(super) use self::groups::has_droppable_parentheses;
 pub(super) use self::names::AGGREGATES_COLUMN;
-pub(super) use self::shape::function_name;
+pub(super) use self::shape::{function_name, may_return_array};
 use crate::dependency_graph::Address;
 
 /// Rewrites parsed formulas.

@@ -37,6 +37,11 @@ impl Rewriter {
         is_function
     }
 
+    /// Returns true if a name is defined as a function.
+    pub(crate) fn is_named_function(&self, name: &str) -> bool {
+        matches!(self.names.get(&name.to_lowercase()), Some(None))
+    }
+
     /// Returns a formula with its names expanded. If `caches` is true, their aggregates become references.
     pub(crate) fn with_names_resolved(&mut self, formula: &Arc<Node>, caches: bool) -> Arc<Node> {
         let mut resolved = formula.clone();

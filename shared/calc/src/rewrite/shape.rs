@@ -82,6 +82,11 @@ pub(super) fn shape(node: &Node, variables: ValueShape) -> ValueShape {
     }
 }
 
+/// Returns true unless a formula is known to return a single value.
+pub(crate) fn may_return_array(formula: &Node) -> bool {
+    shape(formula, ValueShape::Unsure) != ValueShape::One
+}
+
 fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -> ValueShape {
     match (name, args) {
         ("IF", [condition, then, rest @ ..]) => match of(condition) {

@@ -44,6 +44,7 @@ impl Values {
                     let col = if stored.is_column_independent() { stored.range.first_col } else { col };
                     self.rule_result(sheet, stored, row, col) == Some(&CalcValue::Bool(true))
                 }
+                (_, value) if value.is_uncalculated() => false,
                 (Test::Scale | Test::Bar, value) => matches!(value, CalcValue::Number(_)),
                 (Test::Empty, CalcValue::Nothing) => true,
                 (Test::Empty, CalcValue::Text(text)) => text.is_empty(),
@@ -161,6 +162,7 @@ impl Values {
 struct RangeValuesBuilder {
     all: HashSet<String>,
     values: RangeValues,
+    has_uncalculated: bool,
 }
 
 impl RangeValuesBuilder {
@@ -168,10 +170,15 @@ impl RangeValuesBuilder {
         if let CalcValue::Number(number) = value {
             self.values.numbers.push(*number);
         }
+        self.has_uncalculated |= value.is_uncalculated();
         self.values.repeated.extend(comparison_key(value).and_then(|value| self.all.replace(value)));
     }
 
     fn finish(mut self) -> RangeValues {
+        // The minimum, the maximum and the percentiles are unknown.
+        if self.has_uncalculated {
+            self.values.numbers.clear();
+        }
         self.values.numbers.sort_by(f64::total_cmp);
         self.values
     }

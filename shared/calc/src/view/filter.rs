@@ -109,7 +109,14 @@ impl Values {
             return Vec::new();
         }
         let rows = self.filter_body_rows(workbook, sheet, filter).filter_map(|at| sheet.rows().at(at));
-        let meets = |row: DimensionKey| conditions.iter().all(|(col, test)| test(CellKey { row, col: *col }));
+        // An uncalculated cell may meet the condition. Hiding its row would also hide the error from
+        // `SUBTOTAL`.
+        let meets = |row: DimensionKey| {
+            conditions.iter().all(|(col, test)| {
+                let key = CellKey { row, col: *col };
+                test(key) || self.is_uncalculated(sheet, key)
+            })
+        };
         let mut hidden: Vec<DimensionKey> = rows.filter(|row| !meets(*row)).collect();
         hidden.sort_unstable();
         hidden

@@ -1,8 +1,8 @@
 //! Sum, average and count of the numbers in selected cells.
 
-use rustidocs_sheet::{Cell, CellKey, CellRange, Sheet};
+use rustidocs_sheet::{Cell, CellKey, CellRange, Locale, Sheet, format};
 
-use crate::value::{CalcValue, Values};
+use crate::value::{CalcValue, LIMIT_ERROR, Values};
 
 /// Maximum number of cells to sum. Summing more would cause a noticeable delay.
 pub const SUMMED_CELLS_MAX: usize = 200_000;
@@ -10,16 +10,28 @@ pub const SUMMED_CELLS_MAX: usize = 200_000;
 /// Summary of one or more numeric cells.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Summary {
-    /// The sum of the values.
-    pub sum: f64,
-    /// The number of numeric cells.
+    /// The sum of the values, or `None` if one of them could not be calculated.
+    pub sum: Option<f64>,
+    /// The number of numeric and uncalculated cells.
     pub count: usize,
 }
 
 impl Summary {
-    /// The average.
-    pub fn average(&self) -> f64 {
-        self.sum / self.count as f64
+    /// Returns the sum as displayed.
+    pub fn sum_text(&self, locale: &Locale) -> String {
+        display(self.sum, locale)
+    }
+
+    /// Returns the average as displayed.
+    pub fn average_text(&self, locale: &Locale) -> String {
+        display(self.sum.map(|sum| sum / self.count as f64), locale)
+    }
+}
+
+fn display(number: Option<f64>, locale: &Locale) -> String {
+    match number {
+        Some(number) => format::format_value(number, None, locale),
+        None => LIMIT_ERROR.to_owned(),
     }
 }
 
@@ -39,22 +51,40 @@ impl Values {
     /// Summarizes the numbers in a range, row by row, skipping filtered-out rows. Returns `None` if there are
     /// no numbers or too many cells.
     pub fn summary(&self, sheet: &Sheet, range: CellRange) -> Option<Summary> {
-        let number = |key: CellKey| self.number(sheet, key).filter(|_| !sheet.rows().is_filtered(key.row));
-        let numbers: Vec<f64> = if range.cell_count() <= SUMMED_CELLS_MAX {
-            let cells = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
-            cells.filter_map(number).collect()
-        } else {
-            // A larger selection, such as whole columns: only filled cells are read, in the same order.
-            let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at)).zip(Some(key));
-            let mut inside: Vec<_> =
-                self.filled_cells(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
-            if inside.len() > SUMMED_CELLS_MAX {
-                return None;
+        let mut numbers = Vec::new();
+        let mut uncalculated = 0;
+        for key in self.cells_to_summarize(sheet, range)? {
+            if sheet.rows().is_filtered(key.row) {
+                continue;
             }
-            inside.sort_unstable();
-            inside.into_iter().filter_map(|(_, key)| number(key)).collect()
-        };
-        (!numbers.is_empty()).then(|| Summary { sum: sum(&numbers), count: numbers.len() })
+            match self.number(sheet, key) {
+                Some(number) => numbers.push(number),
+                None => uncalculated += usize::from(self.is_uncalculated(sheet, key)),
+            }
+        }
+
+        let count = numbers.len() + uncalculated;
+        if count == 0 {
+            return None;
+        }
+        Some(Summary { sum: (uncalculated == 0).then(|| sum(&numbers)), count })
+    }
+
+    /// Returns a range's cells, row by row, or `None` if there are too many.
+    fn cells_to_summarize(&self, sheet: &Sheet, range: CellRange) -> Option<Vec<CellKey>> {
+        if range.cell_count() <= SUMMED_CELLS_MAX {
+            return Some(range.positions().filter_map(|at| sheet.key_at(at.row, at.col)).collect());
+        }
+
+        // A larger selection, such as whole columns: only filled cells are read, in the same order.
+        let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at)).zip(Some(key));
+        let mut inside: Vec<_> =
+            self.filled_cells(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
+        if inside.len() > SUMMED_CELLS_MAX {
+            return None;
+        }
+        inside.sort_unstable();
+        Some(inside.into_iter().map(|(_, key)| key).collect())
     }
 
     /// Returns the cells that have content or a spilled value, in no particular order.
@@ -87,9 +117,9 @@ mod tests {
         document.enter_inputs(FIRST_SHEET, &cells.map(|(row, text)| (at(row), text))).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let summary = |last| Values::default().summary(sheet, CellRange::between(at(0), at(last)));
-        let both = Some(Summary { sum: 2.5, count: 2 });
+        let both = Some(Summary { sum: Some(2.5), count: 2 });
         assert_eq!([summary(3), summary((1 << 20) - 1)], [both, both]);
-        assert_eq!(summary(5).map(|summary| summary.average()), Some(1.25));
+        assert_eq!(summary(5).map(|summary| summary.average_text(sheet.locale())).unwrap(), "1.25");
         assert_eq!(Values::default().summary(sheet, CellRange::cell(at(1))), None);
         assert_eq!((sum(&[0.1, 0.2, -0.3]), sum(&[0.1, 0.2])), (0.0, 0.1 + 0.2));
     }

@@ -101,7 +101,7 @@ fn edits_skip_rows_hidden_by_a_filter() {
     let range = |from, to| CellRange::between(at(from), at(to));
     let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
     let summary = Values::default().summary(sheet, range("B2", "B5")).unwrap();
-    assert_eq!((summary.sum, summary.count), (7.0, 2));
+    assert_eq!((summary.sum, summary.count), (Some(7.0), 2));
     let copied = fixture.document.copy(FIRST_SHEET, range("B2", "B5")).unwrap();
     fixture.document.paste(FIRST_SHEET, CellRange::cell(at("E2")), &copied).unwrap();
     assert_eq!(["E2", "E3", "E4", "E5"].map(|cell| fixture.input_text(cell)), ["3", "", "4", ""]);
@@ -146,4 +146,21 @@ fn saved_personal_filter_follows_its_cells_into_a_later_session() {
     assert_eq!(later.row_numbers(), [1, 2, 4, 7, 8]);
     later.run(json!({"do": "delete", "range": "A2", "axis": "rows"})).unwrap();
     assert_eq!(later.run(saved), Err(CommandRejection::Gone));
+}
+
+#[test]
+fn uncalculated_cells_are_neither_filtered_out_nor_sorted() {
+    let mut fixture = Fixture::filtered("What\tPrice\ntea\t3\nmilk\t=#LIMIT!\nbread\t1");
+    let values = fixture.calculate();
+    let mut run = |command: Value| {
+        let command = serde_json::from_value(command).unwrap();
+        apply(&mut fixture.document, &values, &mut fixture.user, command).map(drop)
+    };
+
+    let sort = |col: usize| json!({"do": "table", "what": "sort", "range": "B2", "by": [{"col": col}]});
+    assert_eq!(run(sort(1)), Err(CommandRejection::Uncalculated));
+
+    let condition = json!({"greater": "2"});
+    run(json!({"do": "table", "what": "condition", "col": 1, "condition": condition})).unwrap();
+    assert_eq!(fixture.row_numbers(), [1, 2, 3, 5, 6, 7, 8]);
 }

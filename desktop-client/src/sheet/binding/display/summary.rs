@@ -1,7 +1,6 @@
 //! Status bar text that summarizes the selection or explains a cell's error.
 
 use rustidocs_calc::CalcValue;
-use rustidocs_sheet::format;
 
 use crate::i18n::tr;
 use crate::sheet::binding::Binding;
@@ -25,11 +24,10 @@ impl Binding {
             return size;
         };
         let locale = self.replica.borrow().workbook().input_context().locale;
-        let show = |number| format::format_value(number, None, &locale);
         tr!(
             "Sum {sum} · Average {average} · Count {count}",
-            sum = show(summary.sum),
-            average = show(summary.average()),
+            sum = summary.sum_text(&locale),
+            average = summary.average_text(&locale),
             count = summary.count
         )
     }

@@ -100,6 +100,9 @@ pub enum PlotError {
     /// None of the cells contain a number.
     #[error("The data range contains no numbers.")]
     NoNumbers,
+    /// A value exceeded the time or memory limit, or depends on one that did.
+    #[error("Some of the data couldn’t be calculated (#LIMIT!).")]
+    Uncalculated,
     /// The first column of a scatter chart has no numbers.
     #[error("A scatter chart needs numbers in the first column.")]
     NoCoordinates,
@@ -126,6 +129,7 @@ impl PlotError {
         match self {
             PlotError::Deleted => ErrorCode::ChartDataDeleted,
             PlotError::NoNumbers => ErrorCode::ChartNoNumbers,
+            PlotError::Uncalculated => ErrorCode::Uncalculated,
             PlotError::NoCoordinates => ErrorCode::ChartNoCoordinates,
             PlotError::Negative => ErrorCode::ChartNegative,
             PlotError::TooMany => ErrorCode::ChartTooManyCells,
@@ -144,7 +148,8 @@ impl Values {
     ///
     /// Returns [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or
     /// [`PlotError::TooManySeries`] if there are too many cells or series, and [`PlotError::NoNumbers`] or
-    /// [`PlotError::NoCoordinates`] if required numeric data is missing.
+    /// [`PlotError::NoCoordinates`] if required numeric data is missing. Returns
+    /// [`PlotError::Uncalculated`] if a value shows `#LIMIT!`.
     pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, PlotError> {
         let Chart { kind, size, stacking, .. } = *chart;
         let mut plot = Plot {
@@ -253,6 +258,9 @@ impl Values {
             let values = visible_cells(&values, [look.shows_hidden; 2]);
             // Labels are shown even if the row or column that holds them is hidden.
             let points = visible_cells(&points, [is_row, range.rows() > 1].map(|it| it || look.shows_hidden));
+            if values.iter().chain(&points).any(|(sheet, key)| self.is_uncalculated(sheet, *key)) {
+                return Err(PlotError::Uncalculated);
+            }
             let name =
                 visible_cells(&name, [true; 2]).into_iter().map(|(sheet, key)| self.display_text(sheet, key));
             let name = sanitize_label(&(name.collect::<Vec<_>>().join(" ") + &look.name));
