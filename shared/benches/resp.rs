@@ -1,5 +1,5 @@
-//! `cargo bench -p shared --bench resp`: measures decoding cost against redis-protocol's `decode_range` on
-//! the same input.
+//! `cargo bench -p shared --bench resp`: measures RESP encoding and decoding, for
+//! `docs/decisions/resp-codec.md`. The node's own code is compared with redis-protocol on the same input.
 // Benchmarks abort on the first error.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
@@ -7,80 +7,144 @@ use std::hint::black_box;
 use std::time::Instant;
 
 use bytes::BytesMut;
-use redis_protocol::resp2;
-use shared::resp::request::{DecodedRequest, decode};
-use shared::resp::{Protocol, ReplyDecoder, write};
+use redis_protocol::resp2::decode::decode_range;
+use redis_protocol::resp2::encode::extend_encode_borrowed;
+use redis_protocol::resp2::types::BorrowedFrame;
+use shared::resp::{Protocol, ReplyDecoder, request, write};
 
-const ROUNDS: usize = 2_000;
-const PIPELINE: usize = 64;
+/// Number of calls that are timed together. A run is short, so that some runs are not interrupted.
+const CALLS: u32 = 200;
+const RUNS: usize = 500;
+
+const KEY: &[u8] = b"key:000000012345";
+const VALUE: &[u8] = &[b'x'; 100];
+const UPDATE: &[u8] = &[b'x'; 20];
+const LOG_ID: &[u8] = b"1700000000000-0";
+const CHANNEL: &[u8] = b"doc:{notes}:channel";
 
 fn main() {
-    let get = pipeline(&[b"GET", b"key:000000012345"]);
-    let set = pipeline(&[b"SET", b"key:000000012345", &[b'x'; 100]]);
-    let update = pipeline(&[b"XADD", b"doc:{notes}:log", b"*", b"u", &[b'x'; 20]]);
-    for (name, bytes) in [("GET", get), ("SET of 100 bytes", set), ("XADD of 20 bytes", update)] {
-        let direct = best_time_ns(|| decode_requests(&bytes));
-        let range = best_time_ns(|| decode_ranges(&bytes));
-        println!("request {name}: {direct:.0} ns, decode_range {range:.0} ns ({:.1}x)", range / direct);
-    }
-    let mut transaction = Vec::new();
-    for _ in 0..PIPELINE / 4 {
-        transaction.extend_from_slice(b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$15\r\n1700000000000-0\r\n:1\r\n");
-    }
-    println!(
-        "four replies to a published edit: {:.0} ns each",
-        best_time_ns(|| decode_replies(&transaction))
+    node_decoding();
+    node_encoding();
+    client();
+}
+
+fn node_decoding() {
+    let mut set = Vec::new();
+    write::request(&mut set, &[b"SET", KEY, VALUE]);
+    let mut words = Vec::new();
+    compare(
+        "decode a SET",
+        time_ns(|| request::decode(black_box(&set), &mut words).unwrap()),
+        time_ns(|| decode_range(black_box(&set)).unwrap()),
     );
-    let bulk =
-        b"$100\r\n".iter().chain(&[b'x'; 100]).chain(b"\r\n").copied().collect::<Vec<u8>>().repeat(PIPELINE);
-    println!("100-byte reply: {:.0} ns", best_time_ns(|| decode_replies(&bulk)));
 }
 
-fn pipeline(args: &[&[u8]]) -> Vec<u8> {
-    let mut out = Vec::new();
-    for _ in 0..PIPELINE {
-        write::request(&mut out, args);
-    }
-    out
-}
+fn node_encoding() {
+    compare_encoding(
+        "encode +QUEUED",
+        |out| out.extend_from_slice(b"+QUEUED\r\n"),
+        &BorrowedFrame::SimpleString(b"QUEUED"),
+    );
+    compare_encoding("encode one value", |out| write::bulk(out, VALUE), &BorrowedFrame::BulkString(VALUE));
+    compare_strings(
+        "encode the log record of a SET with EX",
+        &[b"SET", KEY, VALUE, b"PXAT", b"1700000000000"],
+    );
+    compare_strings("encode 10 values", &[VALUE; 10]);
 
-/// Returns the time per pipeline item for the fastest of five runs.
-fn best_time_ns(mut run: impl FnMut()) -> f64 {
-    let once = |run: &mut dyn FnMut()| {
-        let started = Instant::now();
-        for _ in 0..ROUNDS {
-            run();
+    let write_integers = |out: &mut Vec<u8>| {
+        write::array(out, 10);
+        for _ in 0..10 {
+            write::integer(out, black_box(12_345));
         }
-        started.elapsed().as_nanos() as f64 / (ROUNDS * PIPELINE) as f64
     };
-    (0..5).map(|_| once(&mut run)).fold(f64::INFINITY, f64::min)
+    let integers = vec![BorrowedFrame::Integer(12_345); 10];
+    compare_encoding("encode 10 integers", write_integers, &BorrowedFrame::Array(&integers));
 }
 
-fn decode_requests(bytes: &[u8]) {
-    let mut args = Vec::new();
-    let mut rest = bytes;
-    while !rest.is_empty() {
-        let DecodedRequest::Request { consumed } = decode(rest, &mut args).unwrap() else {
-            panic!("expected a request")
-        };
-        black_box(&args);
-        rest = &rest[consumed..];
+fn client() {
+    let mut requests = BytesMut::new();
+    let encoding = time_ns(|| {
+        requests.clear();
+        write::request(&mut requests, &["MULTI"]);
+        write::request(&mut requests, black_box(&[b"XADD", KEY, b"*", b"u", UPDATE, b"a", b"Ana"]));
+        write::request(&mut requests, black_box(&[b"SPUBLISH", CHANNEL, UPDATE]));
+        write::request(&mut requests, &["EXEC"]);
+        write::request(&mut requests, &["WAITAOF", "1", "0", "0"]);
+    });
+    println!("client, encode the requests of a keystroke: {encoding:.0} ns");
+
+    let mut replies = b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$15\r\n1700000000000-0\r\n:1\r\n".to_vec();
+    replies.extend_from_slice(b"*2\r\n:1\r\n:0\r\n");
+    write::push(&mut replies, Protocol::Resp3, 3);
+    for word in [b"smessage", CHANNEL, UPDATE] {
+        write::bulk(&mut replies, word);
     }
-}
+    println!("client, decode the replies to a keystroke: {:.0} ns", decoding_ns(&replies));
 
-fn decode_ranges(bytes: &[u8]) {
-    let mut rest = bytes;
-    while !rest.is_empty() {
-        let (frame, consumed) = resp2::decode::decode_range(rest).unwrap().unwrap();
-        black_box(&frame);
-        rest = &rest[consumed..];
+    let mut page = Vec::new();
+    write::array(&mut page, 100);
+    for _ in 0..100 {
+        write::array(&mut page, 2);
+        write::bulk(&mut page, LOG_ID);
+        write::request(&mut page, &[b"u", UPDATE, b"a", b"Ana"]);
     }
+    println!("client, decode a log entry: {:.0} ns", decoding_ns(&page) / 100.0);
 }
 
-fn decode_replies(bytes: &[u8]) {
+/// Returns the time to decode all of these replies.
+fn decoding_ns(replies: &[u8]) -> f64 {
     let mut decoder = ReplyDecoder::new(Protocol::Resp3);
-    let mut buf = BytesMut::from(bytes);
-    while let Some(value) = decoder.next(&mut buf).unwrap() {
-        black_box(&value);
+    time_ns(|| {
+        let mut input = BytesMut::from(replies);
+        while let Some(value) = decoder.next(&mut input).unwrap() {
+            black_box(value);
+        }
+    })
+}
+
+fn compare_strings(name: &str, strings: &[&[u8]]) {
+    let write_strings = |out: &mut Vec<u8>| {
+        write::array(out, strings.len());
+        for string in black_box(strings) {
+            write::bulk(out, string);
+        }
+    };
+    let frames: Vec<_> = strings.iter().map(|string| BorrowedFrame::BulkString(string)).collect();
+    compare_encoding(name, write_strings, &BorrowedFrame::Array(&frames));
+}
+
+/// Compares two ways to encode a frame. The library's time does not include building the frame.
+fn compare_encoding(name: &str, write: impl Fn(&mut Vec<u8>), frame: &BorrowedFrame<'_>) {
+    let mut our_output = Vec::new();
+    let ours = time_ns(|| {
+        our_output.clear();
+        write(black_box(&mut our_output));
+    });
+
+    let mut library_output = BytesMut::new();
+    let library = time_ns(|| {
+        library_output.clear();
+        extend_encode_borrowed(&mut library_output, black_box(frame), false).unwrap()
+    });
+
+    assert_eq!(our_output, library_output);
+    compare(name, ours, library);
+}
+
+fn compare(name: &str, ours_ns: f64, library_ns: f64) {
+    println!("node, {name}: {ours_ns:.0} ns, redis-protocol {library_ns:.0} ns");
+}
+
+/// Returns the time per call in the fastest run.
+fn time_ns<T>(mut call: impl FnMut() -> T) -> f64 {
+    let mut fastest = f64::INFINITY;
+    for _ in 0..RUNS {
+        let started = Instant::now();
+        for _ in 0..CALLS {
+            black_box(call());
+        }
+        fastest = fastest.min(started.elapsed().as_nanos() as f64 / f64::from(CALLS));
     }
+    fastest
 }

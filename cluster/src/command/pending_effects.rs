@@ -264,6 +264,6 @@ impl PendingEffects {
 
     /// Appends a request to the pending log payload.
     pub(crate) fn encode(&mut self, words: &[&[u8]]) {
-        write::request(&mut self.payload, words);
+        write::log_record(&mut self.payload, words);
     }
 }

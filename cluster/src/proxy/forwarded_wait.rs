@@ -19,6 +19,7 @@ use shared::resp::write;
 use super::dedicated_connection::DedicatedConnection;
 use super::dedicated_request::DedicatedOutcome;
 use super::mode::SessionMode;
+use super::replies::parse_integers;
 use super::retry::error_text;
 use super::{pool, request_timeout};
 use crate::node::Node;
@@ -150,10 +151,7 @@ fn unknown_state_error(why: &str) -> String {
 
 /// Parses the counts from an integer or integer array reply.
 fn parse_counts(reply: &[u8], count: usize) -> Option<Vec<i64>> {
-    let text = std::str::from_utf8(reply).ok()?;
-    let numbers = text.split("\r\n").filter_map(|line| line.strip_prefix(':')?.parse().ok());
-    let numbers: Vec<i64> = numbers.collect();
-    (numbers.len() == count).then_some(numbers)
+    parse_integers(reply).filter(|numbers| numbers.len() == count)
 }
 
 #[cfg(test)]

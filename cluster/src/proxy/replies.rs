@@ -4,8 +4,11 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
+use redis_protocol::resp2::decode::decode;
+use redis_protocol::resp2::types::OwnedFrame;
 use rustidocs_runtime::client::Address;
 use rustidocs_runtime::client::connection::{self, RespConnection};
+use shared::resp::write;
 
 use super::redirect_kind::RedirectKind;
 
@@ -67,7 +70,25 @@ impl connection::Replies for Replies {
     /// Acknowledges the redirects. The slot owner rejects further requests for the affected slots until it
     /// receives this acknowledgment.
     fn follow_up(&self) -> Option<Bytes> {
-        const RESUME: &[u8] = b"*3\r\n$6\r\nCLIENT\r\n$5\r\nPROXY\r\n$6\r\nRESUME\r\n";
-        (!self.redirects.is_empty()).then_some(Bytes::from_static(RESUME))
+        if self.redirects.is_empty() {
+            return None;
+        }
+        let mut request = Vec::new();
+        write::request(&mut request, &["CLIENT", "PROXY", "RESUME"]);
+        Some(request.into())
+    }
+}
+
+/// Parses a complete reply that is an integer or an array of integers. These have the same encoding in RESP2
+/// and RESP3.
+pub(super) fn parse_integers(reply: &[u8]) -> Option<Vec<i64>> {
+    let integer = |frame: &OwnedFrame| match frame {
+        OwnedFrame::Integer(number) => Some(*number),
+        _ => None,
+    };
+    let (frame, _length) = decode(reply).ok()??;
+    match &frame {
+        OwnedFrame::Array(frames) => frames.iter().map(integer).collect(),
+        frame => Some(vec![integer(frame)?]),
     }
 }

@@ -7,6 +7,7 @@ use shared::resp::boundary::{BoundaryScanner, BoundaryStatus};
 use shared::resp::{Protocol, write};
 use shared::slot::Slot;
 
+use super::replies::parse_integers;
 use crate::command::{Args, CommandSpec, OwnedRequest};
 
 /// The strategy for merging per-slot replies.
@@ -107,8 +108,10 @@ pub(super) fn merge_replies(
 }
 
 fn parse_integer(reply: &[u8]) -> Option<i64> {
-    let digits = reply.strip_prefix(b":")?.strip_suffix(b"\r\n")?;
-    std::str::from_utf8(digits).ok()?.parse().ok()
+    match parse_integers(reply)?[..] {
+        [number] => Some(number),
+        _ => None,
+    }
 }
 
 /// The values in key order.

@@ -1,10 +1,10 @@
 //! Decodes server replies.
 //!
 //! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and
-//! never rereads a byte. Then the complete reply is parsed into slices of the read buffer: directly if it
-//! only contains the most common types, and otherwise by redis-protocol's `decode_range`.
+//! never rereads a byte. Then redis-protocol's `decode_range` parses the complete reply into slices of the
+//! read buffer.
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 use redis_protocol::error::RedisProtocolError;
 use redis_protocol::resp2::types::RangeFrame as Frame2;
 use redis_protocol::resp3::types::{RangeFrame as Frame3, VerbatimStringFormat};
@@ -75,14 +75,7 @@ impl ReplyDecoder {
     ///
     /// Returns [`ProtocolError`] if these bytes are not a complete, valid reply.
     pub fn take(&self, buf: &mut BytesMut, end: usize) -> Result<Value, ProtocolError> {
-        if let Some(value) = decode_short(&buf[..end]) {
-            buf.advance(end);
-            return Ok(value);
-        }
         let bytes = buf.split_to(end).freeze();
-        if let Some(value) = decode_common(&bytes, &mut 0) {
-            return Ok(value);
-        }
         match self.protocol {
             Protocol::Resp2 => match resp2::decode::decode_range(&bytes).map_err(decode_error)? {
                 Some((frame, _)) => Ok(from_resp2(&bytes, frame)),
@@ -94,44 +87,6 @@ impl ReplyDecoder {
             },
         }
     }
-}
-
-/// A fast path that decodes common replies to pipelined writes without slicing the buffer.
-fn decode_short(reply: &[u8]) -> Option<Value> {
-    match reply {
-        b"+OK\r\n" => Some(Value::Simple(Bytes::from_static(b"OK"))),
-        b"+QUEUED\r\n" => Some(Value::Simple(Bytes::from_static(b"QUEUED"))),
-        [b':', digits @ .., b'\r', b'\n'] => {
-            Some(Value::Int(std::str::from_utf8(digits).ok()?.parse().ok()?))
-        }
-        _ => None,
-    }
-}
-
-/// Decodes the value at `at` and advances past it. Returns `None` if it contains an uncommon type. The scan
-/// has already verified the framing and limited the nesting.
-fn decode_common(reply: &Bytes, at: &mut usize) -> Option<Value> {
-    let rest = reply.get(*at..)?;
-    let line = rest.get(..rest.iter().position(|&byte| byte == b'\r')? + 2)?;
-    *at += line.len();
-    let [kind @ (b'$' | b'*' | b'>' | b'%'), digits @ .., _, _] = line else {
-        return if line == b"_\r\n" { Some(Value::Null) } else { decode_short(line) };
-    };
-    let count = str::from_utf8(digits).ok()?.parse().ok().filter(|count| *count <= rest.len())?;
-    if *kind == b'$' {
-        let payload = reply.get(*at..*at + count)?;
-        *at += count + 2;
-        return Some(Value::Bulk(reply.slice_ref(payload)));
-    }
-    if *kind == b'%' {
-        let pairs = (0..count).map(|_| Some((decode_common(reply, at)?, decode_common(reply, at)?)));
-        return pairs.collect::<Option<_>>().map(Value::Map);
-    }
-    let mut values = Vec::with_capacity(count);
-    for _ in 0..count {
-        values.push(decode_common(reply, at)?);
-    }
-    Some(if *kind == b'*' { Value::Array(values) } else { Value::Push(values) })
 }
 
 fn decode_error(error: RedisProtocolError) -> ProtocolError {

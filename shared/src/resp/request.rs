@@ -4,8 +4,7 @@
 //! nested arrays. It avoids redis-protocol's `decode_range` for two reasons:
 //!
 //! - That function recurses at every level, so a request with 100,000 nested arrays crashes the process.
-//! - It takes 5 to 15 times as long: 325 ns instead of 21 ns for a GET, and 480 ns instead of 30 ns for a SET
-//!   of 100 bytes (`cargo bench -p shared --bench resp`, best of three runs on two busy cores).
+//! - It would add about 10% to the CPU time of a pipelined SET (`docs/decisions/resp-codec.md`).
 //!
 //! Each call restarts at the first byte, so `needed` is used to keep the number of calls low. In the middle
 //! of a bulk string, `needed` is the end of that string. For other large requests, it is 25% more than the

@@ -6,24 +6,36 @@
 //! - a set or a push as an array
 //! - a double or a big number as a bulk string
 //! - a boolean as 1 or 0
+//!
+//! Requests and most scalar types are encoded by redis-protocol. Our own code writes what that crate cannot
+//! express, and the bulk strings and integers that the node sends in large numbers
+//! (`docs/decisions/resp-codec.md`).
 
 use bytes::BufMut;
+use redis_protocol::resp2::types::BorrowedFrame as Frame2;
+use redis_protocol::resp3::types::BorrowedFrame as Frame3;
+use redis_protocol::{resp2, resp3};
 
 use super::{Protocol, double as numbers};
 
+/// A buffer that grows as needed, and whose contents can be overwritten.
+pub trait Buffer: BufMut + AsMut<[u8]> {}
+
+impl<B: BufMut + AsMut<[u8]>> Buffer for B {}
+
 /// Writes `+text`. The text must not contain a newline.
-pub fn simple<B: BufMut>(out: &mut B, text: &str) {
+pub fn simple<B: Buffer>(out: &mut B, text: &str) {
     debug_assert!(!text.contains(['\r', '\n']));
-    line(out, b'+', text.as_bytes());
+    encode_resp2(out, &Frame2::SimpleString(text.as_bytes()));
 }
 
 /// Writes `-text`. The text starts with its code, such as `ERR` or `WRONGTYPE`. Newlines become spaces,
 /// because an error is a single line.
-pub fn error<B: BufMut>(out: &mut B, text: &str) {
+pub fn error<B: Buffer>(out: &mut B, text: &str) {
     if text.contains(['\r', '\n']) {
-        line(out, b'-', text.replace(['\r', '\n'], " ").as_bytes());
+        encode_resp2(out, &Frame2::Error(&text.replace(['\r', '\n'], " ")));
     } else {
-        line(out, b'-', text.as_bytes());
+        encode_resp2(out, &Frame2::Error(text));
     }
 }
 
@@ -39,11 +51,6 @@ pub fn bulk<B: BufMut>(out: &mut B, bytes: &[u8]) {
     header(out, b'$', bytes.len());
     out.put_slice(bytes);
     out.put_slice(b"\r\n");
-}
-
-/// Writes a number as a bulk string. For example, 42 is written as the lines `$2` and `42`.
-pub fn bulk_integer<B: BufMut>(out: &mut B, number: i64) {
-    bulk(out, Digits::new(number).as_ref());
 }
 
 /// Writes a null: `_` in RESP3, `$-1` in RESP2.
@@ -98,13 +105,11 @@ pub fn double<B: BufMut>(out: &mut B, protocol: Protocol, number: f64) {
 }
 
 /// Writes a boolean.
-pub fn boolean<B: BufMut>(out: &mut B, protocol: Protocol, value: bool) {
-    out.put_slice(match (protocol, value) {
-        (Protocol::Resp2, true) => b":1\r\n",
-        (Protocol::Resp2, false) => b":0\r\n",
-        (Protocol::Resp3, true) => b"#t\r\n",
-        (Protocol::Resp3, false) => b"#f\r\n",
-    });
+pub fn boolean<B: Buffer>(out: &mut B, protocol: Protocol, value: bool) {
+    match protocol {
+        Protocol::Resp2 => integer(out, i64::from(value)),
+        Protocol::Resp3 => encode_resp3(out, &Frame3::Boolean { data: value, attributes: None }),
+    }
 }
 
 /// Writes human-readable text with a three-letter format (`txt`, `mkd`).
@@ -122,23 +127,52 @@ pub fn verbatim<B: BufMut>(out: &mut B, protocol: Protocol, format: [u8; 3], tex
 }
 
 /// Writes an arbitrary-size integer from its `digits`.
-pub fn big_number<B: BufMut>(out: &mut B, protocol: Protocol, digits: &str) {
+pub fn big_number<B: Buffer>(out: &mut B, protocol: Protocol, digits: &str) {
     match protocol {
         Protocol::Resp2 => bulk(out, digits.as_bytes()),
-        Protocol::Resp3 => line(out, b'(', digits.as_bytes()),
+        Protocol::Resp3 => {
+            encode_resp3(out, &Frame3::BigNumber { data: digits.as_bytes(), attributes: None })
+        }
     }
 }
 
 /// Writes a request: an array of bulk strings.
-pub fn request<B: BufMut, A: AsRef<[u8]>>(out: &mut B, args: &[A]) {
-    array(out, args.len());
-    args.iter().for_each(|arg| bulk(out, arg.as_ref()));
+pub fn request<B: Buffer, A: AsRef<[u8]>>(out: &mut B, args: &[A]) {
+    let frames: Vec<_> = args.iter().map(|arg| Frame2::BulkString(arg.as_ref())).collect();
+    encode_resp2(out, &Frame2::Array(&frames));
 }
 
-/// Number of bytes that [`bulk`] writes for a string of this length.
-pub fn bulk_encoded_len(length: usize) -> usize {
-    let digits = length.checked_ilog10().unwrap_or(0) as usize + 1;
-    1 + digits + 2 + length + 2
+/// Writes one argument of a request that is built incrementally.
+pub fn argument<B: Buffer>(out: &mut B, bytes: &[u8]) {
+    encode_resp2(out, &Frame2::BulkString(bytes));
+}
+
+/// Writes the same bytes as [`request`], but faster. The node uses it for the writes that it logs.
+pub fn log_record<B: BufMut>(out: &mut B, args: &[&[u8]]) {
+    array(out, args.len());
+    for arg in args {
+        bulk(out, arg);
+    }
+}
+
+/// Appends a frame. It must not contain integers, because `encode_len` is too large for some of them.
+fn encode_resp2<B: Buffer>(out: &mut B, frame: &Frame2<'_>) {
+    let length = frame.encode_len(false);
+    let written = resp2::encode::encode_borrowed(grow(out, length), frame, false);
+    debug_assert_eq!(written.ok(), Some(length));
+}
+
+fn encode_resp3<B: Buffer>(out: &mut B, frame: &Frame3<'_>) {
+    let length = frame.encode_len(false);
+    let written = resp3::encode::complete::encode_borrowed(grow(out, length), frame, false);
+    debug_assert_eq!(written.ok(), Some(length));
+}
+
+/// Appends `length` zeros and returns them.
+fn grow<B: Buffer>(out: &mut B, length: usize) -> &mut [u8] {
+    let start = out.as_mut().len();
+    out.put_bytes(0, length);
+    &mut out.as_mut()[start..]
 }
 
 #[inline]
@@ -215,7 +249,7 @@ mod tests {
             (encode_both_versions(|out, _| simple(out, "OK")), ["+OK\r\n"; 2]),
             (encode_both_versions(|out, _| error(out, "ERR a\r\nb")), ["-ERR a  b\r\n"; 2]),
             (encode_both_versions(|out, _| integer(out, i64::MIN)), [":-9223372036854775808\r\n"; 2]),
-            (encode_both_versions(|out, _| bulk_integer(out, -42)), ["$3\r\n-42\r\n"; 2]),
+            (encode_both_versions(|out, p| big_number(out, p, "-42")), ["$3\r\n-42\r\n", "(-42\r\n"]),
             (encode_both_versions(null), ["$-1\r\n", "_\r\n"]),
             (encode_both_versions(null_array), ["*-1\r\n", "_\r\n"]),
             (encode_both_versions(|out, p| map(out, p, 10)), ["*20\r\n", "%10\r\n"]),
@@ -234,11 +268,14 @@ mod tests {
     }
 
     #[test]
-    fn predicts_encoded_size_of_bulk_string() {
-        for length in [0, 1, 9, 10, 99, 100, 12_345] {
-            let mut out = Vec::new();
-            bulk(&mut out, &vec![b'x'; length]);
-            assert_eq!(out.len(), bulk_encoded_len(length));
+    fn log_record_is_identical_to_request() {
+        for length in [0, 1, 9, 10, 99, 100, 999, 1_000, 12_345, 1_000_000] {
+            let args: [&[u8]; 2] = [b"ECHO", &vec![b'x'; length]];
+            let mut as_request = b"earlier output".to_vec();
+            let mut as_record = as_request.clone();
+            request(&mut as_request, &args);
+            log_record(&mut as_record, &args);
+            assert!(as_request == as_record, "{length} bytes");
         }
     }
 }

@@ -63,19 +63,15 @@ impl Command {
     /// Adds an argument that is not a key.
     #[must_use]
     pub fn arg(mut self, arg: impl AsRef<[u8]>) -> Command {
-        let arg = arg.as_ref();
-        self.body.reserve(write::bulk_encoded_len(arg.len()));
-        write::bulk(&mut self.body, arg);
+        write::argument(&mut self.body, arg.as_ref());
         self.count += 1;
         self
     }
 
     /// Adds an integer argument.
     #[must_use]
-    pub fn int(mut self, number: i64) -> Command {
-        write::bulk_integer(&mut self.body, number);
-        self.count += 1;
-        self
+    pub fn int(self, number: i64) -> Command {
+        self.arg(write::Digits::new(number))
     }
 
     /// Marks the command as idempotent, so that the client can resend it if the reply is lost. Read-only

@@ -121,8 +121,14 @@ impl Payload {
     }
 
     pub(crate) fn request(&self, asking: bool, timeout: Duration) -> LinkRequest {
-        const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
-        let bytes = if asking { [ASKING, &self.bytes].concat().into() } else { self.bytes.clone() };
+        let bytes = if asking {
+            let mut out = BytesMut::new();
+            write::request(&mut out, &["ASKING"]);
+            out.extend_from_slice(&self.bytes);
+            out.freeze()
+        } else {
+            self.bytes.clone()
+        };
         let replies = self.replies + usize::from(asking);
         LinkRequest { bytes, replies, timeout: timeout + self.blocks, only_on: None }
     }

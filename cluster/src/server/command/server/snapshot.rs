@@ -57,7 +57,11 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
                 bytes.splice(..0, format!("${}\r\n", bytes.len()).into_bytes());
                 bytes
             }
-            Err(error) => format!("-{error}\r\n").into_bytes(),
+            Err(error) => {
+                let mut reply = Vec::new();
+                shared::resp::write::error(&mut reply, &error.to_string());
+                reply
+            }
         }
     })));
     Ok(())
