@@ -3,12 +3,18 @@
 //! The scan iterates over slots, not nodes. Each step is a DELMATCH forwarded to the slot's current owner, so
 //! a key is not missed if it moves to a node that was already scanned. Steps run at QUORUM, so a failover
 //! cannot bring a deleted key back. Steps are idempotent, so any step with an unknown result is retried.
+//!
+//! Each round of steps waits for the disks of a primary and its replicas, which takes much longer than scanning
+//! an empty slot. Rounds therefore cover more slots where the slots have few keys.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rustidocs_runtime::time::{self, Duration, Instant};
-use shared::limits::{INVALIDATION_SLOTS_PER_ROUND, INVALIDATION_STALL_MS_MAX, SLOTS};
+use shared::limits::{
+    INVALIDATION_KEYS_PER_STEP, INVALIDATION_SLOTS_PER_ROUND_MAX, INVALIDATION_SLOTS_PER_ROUND_MIN,
+    INVALIDATION_STALL_MS_MAX, SLOTS,
+};
 use shared::resp::{Value, write};
 use shared::slot::Slot;
 
@@ -21,6 +27,9 @@ use crate::node::invalidations::{Invalidation, InvalidationState};
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 const STALL_MAX: Duration = Duration::from_millis(INVALIDATION_STALL_MS_MAX);
+
+/// The number of keys that a round aims to scan.
+const KEYS_PER_ROUND: usize = INVALIDATION_SLOTS_PER_ROUND_MIN * INVALIDATION_KEYS_PER_STEP;
 
 /// The DELMATCH cursor value that marks both the start and the end of a slot's scan.
 const ENDS: &[u8] = b"0";
@@ -47,11 +56,13 @@ pub(super) async fn run(node: Arc<Node>) {
 async fn scan_all_slots(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationState {
     let mut open = all_slots();
     let mut deadline = Instant::now() + STALL_MAX;
+    let mut slots_max = INVALIDATION_SLOTS_PER_ROUND_MIN;
     while !open.is_empty() {
         if invalidation.state() == InvalidationState::Cancelled {
             return InvalidationState::Cancelled;
         }
-        let mut round = Round { invalidation, open: &mut open, has_advanced: false, error: None };
+        let mut round =
+            Round { invalidation, open: &mut open, slots_max, answered: 0, scanned: 0, error: None };
         let Ok(ended) = time::timeout_at(deadline, round.run(node)).await else {
             invalidation
                 .progress
@@ -65,7 +76,8 @@ async fn scan_all_slots(node: &Arc<Node>, invalidation: &Invalidation) -> Invali
         if error.is_some_and(|error| !error.is_transient()) {
             return InvalidationState::Failed;
         }
-        if round.has_advanced {
+        if round.answered > 0 {
+            slots_max = slots_in_next_round(round.answered, round.scanned);
             deadline = Instant::now() + STALL_MAX;
         } else if Instant::now() + RETRY_PAUSE >= deadline {
             return InvalidationState::Failed;
@@ -74,6 +86,12 @@ async fn scan_all_slots(node: &Arc<Node>, invalidation: &Invalidation) -> Invali
         }
     }
     InvalidationState::Done
+}
+
+/// Chooses the size of a round from the number of slots and keys that the previous round scanned.
+fn slots_in_next_round(slots: usize, keys: usize) -> usize {
+    let keys_per_slot = keys.div_ceil(slots).max(1);
+    (KEYS_PER_ROUND / keys_per_slot).clamp(INVALIDATION_SLOTS_PER_ROUND_MIN, INVALIDATION_SLOTS_PER_ROUND_MAX)
 }
 
 /// Returns every slot in order. CRC16 is a bijection on two-byte keys, so exactly four of these keys map to
@@ -90,7 +108,12 @@ fn all_slots() -> VecDeque<PendingSlot> {
 struct Round<'r> {
     invalidation: &'r Invalidation,
     open: &'r mut VecDeque<PendingSlot>,
-    has_advanced: bool,
+    /// Maximum number of steps in this round.
+    slots_max: usize,
+    /// Number of steps that succeeded.
+    answered: usize,
+    /// Number of keys that those steps scanned.
+    scanned: usize,
     /// A transient error returned by one of the steps.
     error: Option<CallError>,
 }
@@ -102,12 +125,15 @@ impl Round<'_> {
             client.set_consistency(Consistency::Quorum).await?;
         }
         client.call(&[b"SELECT", self.invalidation.database.number().to_string().as_bytes()]).await?;
-        let (steps, mut requests) = (self.open.len().min(INVALIDATION_SLOTS_PER_ROUND), Vec::new());
+
+        let steps = self.open.len().min(self.slots_max);
+        let mut requests = Vec::new();
         for slot in self.open.range(..steps) {
             let words = [&b"DELMATCH"[..], &slot.key, &slot.cursor, &self.invalidation.pattern];
             write::request(&mut requests, &words);
         }
         client.send(&requests).await;
+
         for _ in 0..steps {
             let reply = client.read().await;
             let Some(mut slot) = self.open.pop_front() else { break };
@@ -126,11 +152,14 @@ impl Round<'_> {
     fn record_progress(&mut self, reply: &Value) -> Option<Vec<u8>> {
         let Value::Array(parts) = reply else { return None };
         let [cursor, Value::Int(scanned), Value::Int(deleted)] = &parts[..] else { return None };
-        let (cursor, mut progress) = (cursor.as_bytes()?, self.invalidation.progress.lock());
+        let cursor = cursor.as_bytes()?;
+        self.answered += 1;
+        self.scanned += scanned.unsigned_abs() as usize;
+
+        let mut progress = self.invalidation.progress.lock();
         progress.slots += usize::from(cursor == ENDS);
         progress.scanned += scanned.unsigned_abs();
         progress.deleted += deleted.unsigned_abs();
-        self.has_advanced = true;
         Some(cursor.to_vec())
     }
 }
@@ -138,6 +167,12 @@ impl Round<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rounds_cover_fewer_slots_if_the_slots_have_more_keys() {
+        let sizes = [0, 1, 16, 64, 100].map(|keys_per_slot| slots_in_next_round(100, 100 * keys_per_slot));
+        assert_eq!(sizes, [1_024, 1_024, 256, 64, 64]);
+    }
 
     #[test]
     fn generated_keys_cover_every_slot() {

@@ -25,8 +25,11 @@ pub const INVALIDATIONS_MAX: usize = 64;
 /// Maximum length of an invalidation pattern, in bytes. The pattern is sent once for each slot.
 pub const INVALIDATION_PATTERN_BYTES_MAX: usize = 1_024;
 
-/// Number of slots processed per round trip during an invalidation.
-pub const INVALIDATION_SLOTS_PER_ROUND: usize = 64;
+/// Number of slots per round trip during an invalidation, if the slots are full.
+pub const INVALIDATION_SLOTS_PER_ROUND_MIN: usize = 64;
+
+/// Number of slots per round trip during an invalidation, if the slots are nearly empty.
+pub const INVALIDATION_SLOTS_PER_ROUND_MAX: usize = 1_024;
 
 /// Number of keys scanned per slot in each invalidation round. The worker's other clients wait for the
 /// duration of one round.

@@ -53,8 +53,28 @@ fn deletes_only_matching_keys() {
 }
 
 #[test]
+fn invalidation_of_few_keys_takes_few_round_trips() {
+    let server = TestServer::start(&["--appendonly", "yes"]);
+    let mut client = server.connect();
+    fill(&mut client, "old:", 1_000);
+    let id = start(&mut client, "old:*");
+    assert!(wait_for_status(&mut client, &id, "$done").contains("$deleted, :1000"));
+
+    // Each round begins with a SELECT.
+    let statistics = client.cmd("INFO commandstats");
+    assert!(statistics.contains("cmdstat_select:calls=17,"), "{statistics}");
+}
+
+#[test]
 fn cluster_wide_invalidation_survives_primary_crash() {
     let mut cluster = cluster_with_replicas();
+    // A slow machine must not cause a second failover, because a lost reply is missing from the count.
+    for replica in [3, 5] {
+        assert_eq!(
+            raw_client(cluster.node(replica)).cmd("CONFIG SET cluster-replica-no-failover yes"),
+            "+OK"
+        );
+    }
     let mut client = raw_client(cluster.node(3));
     fill(&mut client, "old:", 1_000);
     fill(&mut client, "new:", 10);
