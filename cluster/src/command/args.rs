@@ -40,7 +40,8 @@ impl<'a> Args<'a> {
 
     /// Returns the arguments starting at `first`.
     pub fn from(&self, first: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + 'a {
-        let (buffer, words) = (self.buffer, self.words);
+        let buffer = self.buffer;
+        let words = self.words;
         words[first.min(words.len())..].iter().map(move |word| &buffer[word.clone()])
     }
 

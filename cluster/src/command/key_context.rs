@@ -46,15 +46,24 @@ pub struct KeyContext<'c> {
     pubsub: &'c PubSub,
 }
 
+/// What a command is allowed to do.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CommandMode {
+    /// True for read-only commands.
+    pub(crate) reads: bool,
+    /// False in transactions, scripts and log replay, where a blocking command returns immediately.
+    pub(crate) may_block: bool,
+}
+
 impl<'c> KeyContext<'c> {
     /// Creates a view of the given partitions. `slot` is the slot shared by all the keys, if any. A time of 0
-    /// disables expiry, which is required during log replay. `reads` is true for read-only commands.
+    /// disables expiry, which is required during log replay.
     pub(crate) fn new(
         partitions: &'c mut (dyn Partitions + 'c),
         effects: &'c mut PendingEffects,
         slot: Option<Slot>,
         clock: Clock,
-        (reads, may_block): (bool, bool),
+        CommandMode { reads, may_block }: CommandMode,
         pubsub: &'c PubSub,
     ) -> KeyContext<'c> {
         KeyContext { partitions, effects, slot, clock, reads, may_block, pubsub }

@@ -8,7 +8,7 @@ use shared::slot::Slot;
 use tokio::sync::oneshot;
 
 use super::effects::record_effects;
-use crate::command::key_context::KeyContext;
+use crate::command::key_context::{CommandMode, KeyContext};
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::{Args, Clock, CommandSpec, OwnedRequest, Reply, flag, table};
 use crate::keyspace::blocked::{BlockedClient, WakeReason};
@@ -60,8 +60,10 @@ pub(super) fn enqueue(
         retries: slot.is_none(),
         in_group: spec.name == "xreadgroup",
     });
+
     for key in &wait.keys {
-        locks.partition(slot.unwrap_or_else(|| Slot::for_key(key)).partition()).blocked.add(key, &client);
+        let slot = slot.unwrap_or_else(|| Slot::for_key(key));
+        locks.partition(slot.partition()).blocked.add(key, &client);
     }
     KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms, spec }
 }
@@ -112,17 +114,20 @@ fn serve_one(
         client.wake(WakeReason::Retry);
         return true;
     }
+
     let args = Args::new(&client.request, &client.words, &client.request);
     let Some(command) = table::find(args.at(0)) else { return true };
     let mut out = Vec::new();
     let mut reply = Reply::new(&mut out, client.protocol);
     effects.next_command();
     effects.serves = true;
-    let context = KeyContext::new(locks, effects, slot, clock, (false, true), &node.pubsub);
+    let mode = CommandMode { reads: false, may_block: true };
+    let context = KeyContext::new(locks, effects, slot, clock, mode, &node.pubsub);
     let result = context.run(command.handler, args, &mut reply);
     if result.is_ok() && effects.wait.take().is_some() {
         return false;
     }
+
     if let Err(error) = result {
         reply.discard();
         reply.error(&error);

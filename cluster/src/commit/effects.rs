@@ -21,7 +21,9 @@ pub(super) fn record_effects(
     if !effects.several_slots {
         return record_verbatim(effects, args);
     }
-    let (mut first, mut crosses) = (None, false);
+
+    let mut first = None;
+    let mut crosses = false;
     spec.keys.for_each_key(&args, &mut |index| {
         if !crosses {
             let slot = Slot::for_key(args.at(index));
@@ -75,7 +77,8 @@ pub(super) fn log(
     clock: Clock,
 ) -> Result<(), CommandError> {
     // Fast path: a single command with nothing else to log. Log its bytes directly from the read buffer.
-    if let (Some((_, args)), Some(slot)) = (last, slot)
+    if let Some((_, args)) = last
+        && let Some(slot) = slot
         && effects.changes > 0
         && !effects.explicit
         && effects.payload.is_empty()
@@ -85,22 +88,23 @@ pub(super) fn log(
         effects.record_append(node.log.append(slot, args.raw())?);
         return Ok(());
     }
+
     if let Some(command) = last {
         record_effects(node, locks, effects, command);
     }
     if !effects.ready.is_empty() {
         serve(node, locks, effects, slot, clock);
     }
+
     if effects.several_slots {
         return log_parts(node, effects);
     }
-    match slot {
-        Some(slot) if !effects.payload.is_empty() => {
-            effects.record_append(node.log.append(slot, &effects.payload)?);
-            Ok(())
-        }
-        _ => Ok(()),
+    if let Some(slot) = slot
+        && !effects.payload.is_empty()
+    {
+        effects.record_append(node.log.append(slot, &effects.payload)?);
     }
+    Ok(())
 }
 
 /// Logs the writes of a command or transaction that may have changed several slots.
@@ -108,13 +112,18 @@ fn log_parts(node: &Node, effects: &mut PendingEffects) -> Result<(), CommandErr
     if std::mem::take(&mut effects.voids_caches) {
         node.keyspace.trackers.invalidate_all();
     }
-    effects.flushed.iter().for_each(|slot| node.slot_migrations.on_flush(*slot));
+    for slot in &effects.flushed {
+        node.slot_migrations.on_flush(*slot);
+    }
+
     // In a cluster only FLUSHALL changes several slots, and slots move between nodes one by one.
     let appended = if effects.parts().len() > 1 && node.bus.is_none() {
         vec![node.log.append_atomic(effects.parts())?]
     } else {
         effects.parts().map(|(slot, part)| node.log.append(slot, part)).collect::<Result<_, _>>()?
     };
-    appended.into_iter().for_each(|appended| effects.record_append(appended));
+    for outcome in appended {
+        effects.record_append(outcome);
+    }
     Ok(())
 }

@@ -59,8 +59,10 @@ pub fn evict_until_under_limit(
 ) -> bool {
     let policy = config.maxmemory_policy;
     let lfu = Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min };
-    let (mut evicted, mut fruitless) = (0, 0);
-    let (mut candidates, mut ahead) = (EvictionCandidates::default(), EvictionCandidates::default());
+    let mut evicted = 0;
+    let mut fruitless = 0;
+    let mut candidates = EvictionCandidates::default();
+    let mut ahead = EvictionCandidates::default();
     let mut began = None;
     let room = loop {
         // Recompute the partition totals only occasionally. Being off by a few keys is fine.

@@ -49,7 +49,8 @@ pub struct Import<'n> {
 impl<'n> Import<'n> {
     /// Prepares an import into this node.
     pub fn new(node: &'n Node) -> Import<'n> {
-        let (effects, database) = (PendingEffects::default(), Database::FIRST);
+        let effects = PendingEffects::default();
+        let database = Database::FIRST;
         Import { node, effects, database, transaction: None, queue: Vec::new(), queued_bytes: 0 }
     }
 
@@ -90,7 +91,8 @@ impl<'n> Import<'n> {
     ///
     /// Fails if the key already exists or cannot be logged.
     pub fn insert(&mut self, mut entry: KeyEntry) -> Result<(), String> {
-        let (node, slot) = (self.node, Slot::for_key(entry.key()));
+        let node = self.node;
+        let slot = Slot::for_key(entry.key());
         let mut partition = node.keyspace.lock(slot.partition());
         if partition.find(slot, entry.key()).is_some() {
             let (database, name) = Database::split(entry.key());
@@ -126,7 +128,8 @@ impl<'n> Import<'n> {
     /// Discards an incomplete transaction.
     pub fn abandon_transaction(&mut self) {
         self.database = self.transaction.take().unwrap_or(self.database);
-        (self.queue, self.queued_bytes) = (Vec::new(), 0);
+        self.queue = Vec::new();
+        self.queued_bytes = 0;
     }
 
     /// Runs the next command from the source, or queues it until EXEC. Blocks if disk writes cannot keep up.
@@ -167,9 +170,11 @@ impl<'n> Import<'n> {
     }
 
     fn prepare_command(&self, args: Args<'_>) -> Result<ImportCommand, String> {
-        let (database, command) = (self.database, table::find(args.at(0)));
+        let database = self.database;
+        let command = table::find(args.at(0));
         let refused = |why: &str| {
-            let (name, key) = (quoted(args.at(0)).to_uppercase(), args.get(1).unwrap_or_default());
+            let name = quoted(args.at(0)).to_uppercase();
+            let key = args.get(1).unwrap_or_default();
             key_error(database, key, &format!("{name}: {why}"))
         };
         let request = match command {
@@ -195,15 +200,18 @@ impl<'n> Import<'n> {
 
     /// Executes the key commands as a single atomic write.
     fn run_key_commands(&mut self, steps: &[ImportCommand]) -> Result<(), String> {
-        let (node, effects) = (self.node, &mut self.effects);
+        let node = self.node;
+        let effects = &mut self.effects;
         let Some(route) = route(steps) else { return Ok(()) };
-        let (locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
+        let locks = lock(&node.keyspace, &route);
+        let slot = slot_of(&route);
         let clock = Clock::at(time::now_ms(), &node.config());
         let used_now = clock.initial_access_clock();
         effects.start(slot.is_none());
         let mut running = Transaction { node, locks, effects, slot, clock, served: None, moving: None };
         let outcome = steps.iter().try_for_each(|step| {
-            let (Some(command), args) = (step.command, step.request.args()) else { return Ok(()) };
+            let Some(command) = step.command else { return Ok(()) };
+            let args = step.request.args();
             let now_ms = if depends_on_current_time(command, &args) {
                 effective_time_ms(command, &args, &mut running.locks)
             } else {
@@ -232,7 +240,8 @@ impl<'n> Import<'n> {
     /// Runs PUBLISH, SPUBLISH or FUNCTION.
     fn run_non_key_command(&mut self, args: Args<'_>) -> Result<(), CommandError> {
         if !args.is_keyword(0, "function") {
-            let (pubsub, message) = (&self.node.pubsub, args.get(2).ok_or(CommandError::Syntax)?);
+            let pubsub = &self.node.pubsub;
+            let message = args.get(2).ok_or(CommandError::Syntax)?;
             match args.is_keyword(0, "publish") {
                 true => pubsub.deliver(args.at(1), message),
                 false => pubsub.deliver_sharded(args.at(1), message),
@@ -240,7 +249,8 @@ impl<'n> Import<'n> {
             return Ok(());
         }
         let global = self.node.keyspace.globals.get(Global::Functions);
-        let (mut kept, mut added): (Vec<&[u8]>, _) = (libraries::split(&global).collect(), Vec::new());
+        let mut kept: Vec<&[u8]> = libraries::split(&global).collect();
+        let mut added = Vec::new();
         match (&args.at(1).to_ascii_lowercase()[..], args.len()) {
             (b"flush", _) => kept.clear(),
             (b"delete", 3) => kept.retain(|source| libraries::name(source) != Some(args.at(2))),
@@ -258,7 +268,8 @@ impl<'n> Import<'n> {
     }
 
     fn set_libraries(&mut self, sources: &[impl AsRef<[u8]>]) -> Result<(), CommandError> {
-        let (globals, value) = (&self.node.keyspace.globals, libraries::join(sources));
+        let globals = &self.node.keyspace.globals;
+        let value = libraries::join(sources);
         if value.len() > GLOBAL_BYTES_MAX {
             return Err(CommandError::owned(format!("the functions exceed {GLOBAL_BYTES_MAX} bytes")));
         }
@@ -275,7 +286,8 @@ impl<'n> Import<'n> {
 impl ImportCommand {
     /// Formats an error message for a failed command. The message includes the command's first key.
     fn describe_error(&self, error: &CommandError) -> String {
-        let (args, mut first) = (self.request.args(), None);
+        let args = self.request.args();
+        let mut first = None;
         if let Some(command) = self.command {
             command.spec.keys.for_each_key(&args, &mut |index| first = first.or(Some(index)));
         }
@@ -298,7 +310,8 @@ fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
     if !args.is_keyword(0, "xadd") && !args.is_keyword(0, "xtrim") {
         return OwnedRequest::copy(args);
     }
-    let (mut kept, mut at) = (vec![args.at(0), args.at(1)], 2);
+    let mut kept = vec![args.at(0), args.at(1)];
+    let mut at = 2;
     while at < args.len() {
         let (words, is_kept) = match &args.at(at).to_ascii_lowercase()[..] {
             b"keepref" => (1, false),
@@ -360,7 +373,8 @@ fn for_each_entry(
     mut visit: impl FnMut(&mut KeyEntry),
 ) {
     command.spec.keys.for_each_key(args, &mut |index| {
-        let (key, slot) = (args.at(index), Slot::for_key(args.at(index)));
+        let key = args.at(index);
+        let slot = Slot::for_key(args.at(index));
         let partition = locks.partition(slot.partition());
         if let Some(entry) = partition.find(slot, key).and_then(|position| partition.at_mut(slot, position)) {
             visit(entry);

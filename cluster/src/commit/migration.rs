@@ -157,7 +157,8 @@ pub(super) fn check_can_run_all<'q>(
     slot: Slot,
     clock: Clock,
 ) -> Result<(), CommandError> {
-    let (config, owner) = (node.config(), node.view.owner(slot));
+    let config = node.config();
+    let owner = node.view.owner(slot);
     let mut presence = Presence::default();
     for (spec, args) in queue {
         route::check_slot_with_owner(&config, &node.view, (slot, owner), spec.flags, ROUTED)?;
@@ -239,7 +240,8 @@ impl<'s> InFlightKeys<'s> {
                 crate::keyspace::entry::NEVER => 0,
                 at => (at - now_ms).max(1),
             };
-            let (key, dump) = (Box::from(key), rdb::dump(entry)?);
+            let key = Box::from(key);
+            let dump = rdb::dump(entry)?;
             partition.in_transit.push(Box::clone(&key));
             keys_in_transit.keys.push(InFlightKey { key, dump, ttl_ms });
         }
@@ -265,7 +267,7 @@ impl<'s> InFlightKeys<'s> {
         let mut partition = self.node.keyspace.lock(slot.partition());
         let position = partition.find(slot, &key);
         let mut outcome = Ok(());
-        if let (true, Some(position)) = (arrived, position) {
+        if arrived && let Some(position) = position {
             if self.node.replication.is_replica() {
                 outcome = Err(CommandError::ReadOnly);
             } else if partition.at(slot, position).is_some_and(|entry| rdb::dump(entry) == Ok(dump)) {

@@ -37,7 +37,7 @@ use self::blocked::enqueue;
 use self::effects::{log, record_effects};
 use self::migration::Decision;
 use self::route::Route;
-use crate::command::key_context::KeyContext;
+use crate::command::key_context::{CommandMode, KeyContext};
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::spec::KeysHandler;
 use crate::command::{Args, Clock, CommandError, CommandGroup, CommandSpec, OwnedRequest, Reply, flag};
@@ -77,14 +77,14 @@ pub fn run(
     if replica {
         check_on_replica(node, spec)?;
     }
-    // While paused, even reads must not modify data.
-    let keeps_expired = replica
-        || spec.has(flag::READ)
-            && (node.clients.current_pause().is_some() || is_uncacheable_pfcount(node, spec));
+    let keeps_expired = replica || is_read_without_side_effects(node, spec);
     let clock = Clock { keeps_expired, ..clock };
-    effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
-    if let Some(slot) = slot.filter(|slot| !node.view.serves_slot(*slot)) {
+    effects.start(slot.is_none());
+
+    if let Some(slot) = slot
+        && !node.view.serves_slot(slot)
+    {
         match migration::check_can_run(node, effects, &mut locks, (spec, &args), slot, clock)? {
             Decision::Run => {}
             Decision::WaitForKey(key) => {
@@ -95,9 +95,10 @@ pub fn run(
             }
         }
     }
+
     sample_hot_keys(node, effects, (spec, &args), clock);
-    let context =
-        KeyContext::new(&mut locks, effects, slot, clock, (!spec.has(flag::WRITE), true), &node.pubsub);
+    let mode = CommandMode { reads: !spec.has(flag::WRITE), may_block: true };
+    let context = KeyContext::new(&mut locks, effects, slot, clock, mode, &node.pubsub);
     let result = context.run(handler, args, reply);
     if result.is_ok()
         && let Some(wait) = effects.wait.take()
@@ -107,6 +108,7 @@ pub fn run(
         finish(node, &mut locks, effects, slot, None, clock)?;
         return Ok(CommandOutcome::Blocked(wait));
     }
+
     let finished = finish(node, &mut locks, effects, slot, Some((spec, args)), clock);
     drop(locks);
     effects.removed.clear();
@@ -132,25 +134,37 @@ pub fn run_all<'q>(
     let mut locks = lock(&node.keyspace, route);
     let replica = node.replication.is_replica();
     if replica {
-        queue.clone().try_for_each(|(spec, _)| check_on_replica(node, spec))?;
+        for (spec, _) in queue.clone() {
+            check_on_replica(node, spec)?;
+        }
     }
     let clock = Clock { keeps_expired: replica || clock.keeps_expired, ..clock };
-    effects.start(!matches!(route, Route::Slot(_)));
-    effects.undo = queue.clone().any(|(spec, _)| spec.has(flag::SCRIPT)).then(UndoLog::default);
     let slot = slot_of(route);
+    effects.start(slot.is_none());
+    let has_script = queue.clone().any(|(spec, _)| spec.has(flag::SCRIPT));
+    effects.undo = has_script.then(UndoLog::default);
+
     let served = slot.filter(|slot| node.view.serves_slot(*slot));
-    if let (Some(slot), None) = (slot, served) {
+    if let Some(slot) = slot
+        && served.is_none()
+    {
         migration::check_can_run_all(node, effects, &mut locks, queue, slot, clock)?;
     }
+
     let mut transaction = Transaction { node, locks, effects, slot, clock, served, moving: None };
     each(&mut transaction);
     let Transaction { mut locks, effects, moving, .. } = transaction;
+
     effects.next_command();
     let undo = effects.undo.take();
     let finished = finish(node, &mut locks, effects, slot, None, clock);
-    if let (Some(slot), Some(_)) = (moving, effects.appended) {
+    if let Some(slot) = moving
+        && effects.appended.is_some()
+    {
         migration::record_change(node, slot);
     }
+
+    // Free the memory outside the lock.
     drop(locks);
     drop(undo);
     effects.removed.clear();
@@ -189,7 +203,8 @@ impl Transaction<'_> {
 
     /// Returns the context for a command that cannot block.
     fn context(&mut self, clock: Clock, reads: bool) -> KeyContext<'_> {
-        KeyContext::new(&mut self.locks, self.effects, self.slot, clock, (reads, false), &self.node.pubsub)
+        let mode = CommandMode { reads, may_block: false };
+        KeyContext::new(&mut self.locks, self.effects, self.slot, clock, mode, &self.node.pubsub)
     }
 
     /// Runs one command of the transaction.
@@ -204,9 +219,11 @@ impl Transaction<'_> {
     ) -> Result<(), CommandError> {
         self.effects.next_command();
         sample_hot_keys(self.node, self.effects, (spec, &args), self.clock);
+
         let reads = !spec.has(flag::WRITE);
-        let keeps_expired = self.clock.keeps_expired || reads && is_uncacheable_pfcount(self.node, spec);
-        let result = self.context(Clock { keeps_expired, ..self.clock }, reads).run(handler, args, reply);
+        let keeps_expired = self.clock.keeps_expired || (reads && is_uncacheable_pfcount(self.node, spec));
+        let clock = Clock { keeps_expired, ..self.clock };
+        let result = self.context(clock, reads).run(handler, args, reply);
         record_effects(self.node, &mut self.locks, self.effects, (spec, args));
         result
     }
@@ -222,14 +239,20 @@ fn sample_hot_keys(
 ) {
     let ratio = clock.hot_keys_ratio;
     // Sampling at a fixed interval could consistently miss a command that a client sends in a loop.
-    if ratio != 0
-        && effects.rng.0.below(ratio.into()) == 0
-        && spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) == 0
-    {
-        spec.keys.for_each_key(args, &mut |index| {
-            node.hot_keys.record_sample(args.at(index), ratio, clock.now_ms)
-        });
+    let is_sampled = ratio != 0 && effects.rng.0.below(ratio.into()) == 0;
+    if !is_sampled || spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) != 0 {
+        return;
     }
+    spec.keys.for_each_key(args, &mut |index| {
+        node.hot_keys.record_sample(args.at(index), ratio, clock.now_ms);
+    });
+}
+
+/// Returns true for a read that must not modify data, not even to remove an expired key. This applies to all
+/// reads while clients are paused.
+#[inline]
+fn is_read_without_side_effects(node: &Node, spec: &CommandSpec) -> bool {
+    spec.has(flag::READ) && (node.clients.current_pause().is_some() || is_uncacheable_pfcount(node, spec))
 }
 
 /// Returns true if the command is PFCOUNT and the log is rejecting writes. PFCOUNT must still reply, but
@@ -274,9 +297,12 @@ fn finish(
     clock: Clock,
 ) -> Result<(), CommandError> {
     log(node, locks, effects, slot, last, clock)?;
-    if let (Some(slot), Some(_)) = (slot, effects.appended) {
+    if let Some(slot) = slot
+        && effects.appended.is_some()
+    {
         migration::record_change(node, slot);
     }
+
     if !effects.broadcast.is_empty() {
         rollback::publish_deferred(node, effects);
     }
@@ -286,6 +312,7 @@ fn finish(
     if !effects.keyspace_events.is_empty() {
         effects.keyspace_events.publish(clock.notify, &node.pubsub);
     }
+
     if !effects.served.is_empty() {
         // The log generation that contains the unblocked clients' writes is not known until this point.
         let generation = effects.appended.map(|appended| appended.generation);

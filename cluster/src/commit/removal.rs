@@ -110,8 +110,10 @@ pub fn remove_all_keys(node: &Node) {
     let mut effects = PendingEffects::default();
     for slot in Slot::all() {
         let mut partition = node.keyspace.lock(slot.partition());
-        let keys =
-            (!partition.table(slot).is_empty()).then(|| clear_slot(node, &mut effects, &mut partition, slot));
+        if partition.table(slot).is_empty() {
+            continue;
+        }
+        let keys = clear_slot(node, &mut effects, &mut partition, slot);
         drop(partition);
         drop(keys);
     }
@@ -126,8 +128,10 @@ pub fn remove_slot_keys(node: &Node, slots: impl Iterator<Item = Slot>) {
         if node.replication.is_replica() {
             return;
         }
-        let keys =
-            (!partition.table(slot).is_empty()).then(|| clear_slot(node, &mut effects, &mut partition, slot));
+        if partition.table(slot).is_empty() {
+            continue;
+        }
+        let keys = clear_slot(node, &mut effects, &mut partition, slot);
         drop(partition);
         // Free the memory outside the lock.
         drop(keys);

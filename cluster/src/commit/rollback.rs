@@ -41,7 +41,9 @@ impl Transaction<'_> {
 pub(super) fn publish_deferred(node: &Node, effects: &PendingEffects) {
     let mut words = effects.broadcast.iter();
     while let (Some((_, channel)), Some((_, message))) = (words.next(), words.next()) {
-        if let Some(Err(error)) = node.bus.as_ref().map(|bus| bus.publish(channel, message)) {
+        if let Some(bus) = &node.bus
+            && let Err(error) = bus.publish(channel, message)
+        {
             tracing::warn!(%error, "cannot forward a script's message to other nodes");
         }
         node.pubsub.deliver(channel, message);

@@ -4,7 +4,7 @@
 use shared::slot::Slot;
 
 use crate::command::keys::reads_by_pattern;
-use crate::command::{Args, CommandError, CommandSpec, flag};
+use crate::command::{Args, CommandError, CommandSpec, ensure, flag};
 use crate::config::Config;
 use crate::topology::view::{ClusterView, Ownership};
 
@@ -51,6 +51,7 @@ pub fn route(
     if reads_by_pattern(spec, args) && !config.cluster_enabled {
         return Ok(Route::All);
     }
+
     let mut first: Option<Slot> = None;
     // The partitions of all keys, if the keys are in more than one slot.
     let mut partitions = Vec::new();
@@ -67,26 +68,29 @@ pub fn route(
             }
         }
     });
-    let crossing = !partitions.is_empty();
-    let Some(slot) = first else {
-        return Ok(match spec.flags {
-            flags if flags & flag::WHOLE != 0 => Route::All,
-            // Locking one at a time could expose a partial multi-slot write.
-            flags if flags & flag::SURVEYS != 0 && !config.cluster_enabled => Route::All,
-            flags if flags & flag::WALKS != 0 => Route::OneByOne,
-            _ => Route::NoKeys,
-        });
-    };
-    if crossing && !config.cluster_enabled {
-        partitions.sort_unstable();
-        partitions.dedup();
-        return Ok(Route::Several(partitions));
+
+    let Some(slot) = first else { return Ok(route_without_keys(spec, config)) };
+    if partitions.is_empty() {
+        check_slot(config, view, slot, spec.flags, client)?;
+        return Ok(Route::Slot(slot));
     }
-    if crossing {
+    if config.cluster_enabled {
         return Err(CommandError::CrossSlot);
     }
-    check_slot(config, view, slot, spec.flags, client)?;
-    Ok(Route::Slot(slot))
+    partitions.sort_unstable();
+    partitions.dedup();
+    Ok(Route::Several(partitions))
+}
+
+#[inline]
+fn route_without_keys(spec: &CommandSpec, config: &Config) -> Route {
+    match spec.flags {
+        flags if flags & flag::WHOLE != 0 => Route::All,
+        // Locking one at a time could expose a partial multi-slot write.
+        flags if flags & flag::SURVEYS != 0 && !config.cluster_enabled => Route::All,
+        flags if flags & flag::WALKS != 0 => Route::OneByOne,
+        _ => Route::NoKeys,
+    }
 }
 
 /// Rejects a command with these flags unless this node serves the slot.
@@ -138,24 +142,25 @@ pub fn check_slot_with_owner(
         Ownership::Unassigned => Err(CommandError::from_static("CLUSTERDOWN Hash slot not served")),
         Ownership::InTransfer => Err(CommandError::InTransfer(slot)),
         Ownership::Down { elsewhere } => {
-            let channel = flags & flag::CHANNEL_KEYS != 0;
-            let allowed = if channel {
-                config.cluster_allow_pubsubshard_when_down
-            } else {
-                config.cluster_allow_reads_when_down && flags & flag::WRITE == 0
-            };
-            match (allowed, elsewhere) {
-                (true, Some(address)) => Err(CommandError::Moved(slot, address)),
-                (true, None) => Ok(()),
-                (false, _) if config.cluster_allow_reads_when_down && !channel => {
-                    Err(CommandError::from_static(
-                        "CLUSTERDOWN The cluster is down and only accepts read commands",
-                    ))
-                }
-                (false, _) => Err(CommandError::from_static("CLUSTERDOWN The cluster is down")),
+            check_allowed_while_down(config, flags)?;
+            match elsewhere {
+                Some(address) => Err(CommandError::Moved(slot, address)),
+                None => Ok(()),
             }
         }
     }
+}
+
+/// Rejects a command with these flags unless the configuration allows it while the cluster is down.
+fn check_allowed_while_down(config: &Config, flags: u32) -> Result<(), CommandError> {
+    const DOWN: &str = "CLUSTERDOWN The cluster is down";
+    if flags & flag::CHANNEL_KEYS != 0 {
+        ensure!(config.cluster_allow_pubsubshard_when_down, CommandError::from_static(DOWN));
+        return Ok(());
+    }
+    ensure!(config.cluster_allow_reads_when_down, CommandError::from_static(DOWN));
+    ensure!(flags & flag::WRITE == 0, "CLUSTERDOWN The cluster is down and only accepts read commands");
+    Ok(())
 }
 
 #[cfg(test)]

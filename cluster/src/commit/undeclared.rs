@@ -68,7 +68,8 @@ impl Transaction<'_> {
             && self.effects.payload.is_empty()
         {
             locked.clear();
-            (*order, self.served) = (None, None);
+            *order = None;
+            self.served = None;
         }
     }
 }

@@ -22,7 +22,7 @@ use shared::resp::Protocol;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
-use crate::command::key_context::KeyContext;
+use crate::command::key_context::{CommandMode, KeyContext};
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, CommandError, Reply, table};
 use crate::keyspace::cold::Unreadable;
@@ -181,7 +181,8 @@ impl KeyspaceReplay<'_> {
         out.clear();
         effects.start(false);
         let clock = Clock { now_ms: 0, databases: Database::COUNT_MAX as u16, ..self.clock };
-        let context = KeyContext::new(locks, effects, Some(slot), clock, (false, false), self.pubsub);
+        let mode = CommandMode { reads: false, may_block: false };
+        let context = KeyContext::new(locks, effects, Some(slot), clock, mode, self.pubsub);
         // Commands should never fail after making changes. If one did, it was still logged, and it fails the
         // same way on replay.
         if let Err(error) = context.run(command.handler, args, &mut Reply::new(out, Protocol::Resp2)) {

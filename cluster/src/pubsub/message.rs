@@ -28,14 +28,17 @@ impl<'m> EncodedMessage<'m> {
             Protocol::Resp2 => &self.resp2,
             Protocol::Resp3 => &self.resp3,
         };
-        cell.get_or_init(|| {
-            let room = self.words.iter().map(|word| word.len()).sum::<usize>() + FRAME_BYTES;
-            let mut out = Vec::with_capacity(room);
-            write::push(&mut out, protocol, self.words.len());
-            self.words.iter().for_each(|word| write::bulk(&mut out, word));
-            out.into()
-        })
-        .clone()
+        cell.get_or_init(|| self.encode(protocol)).clone()
+    }
+
+    fn encode(&self, protocol: Protocol) -> Bytes {
+        let content_bytes: usize = self.words.iter().map(|word| word.len()).sum();
+        let mut out = Vec::with_capacity(content_bytes + FRAME_BYTES);
+        write::push(&mut out, protocol, self.words.len());
+        for word in self.words {
+            write::bulk(&mut out, word);
+        }
+        out.into()
     }
 }
 

@@ -97,13 +97,17 @@ impl Outbox {
             inner.bytes -= message.len();
             out.extend_from_slice(&message);
         }
+
         if !inner.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
             inner.waker = Some(cx.waker().clone());
         }
-        match () {
-            () if inner.closed => OutboxPoll::Closed,
-            () if out.len() > before => OutboxPoll::Some,
-            () => OutboxPoll::Nothing,
+
+        if inner.closed {
+            OutboxPoll::Closed
+        } else if out.len() > before {
+            OutboxPoll::Some
+        } else {
+            OutboxPoll::Nothing
         }
     }
 }

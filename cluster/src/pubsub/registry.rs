@@ -59,9 +59,11 @@ impl PubSub {
     /// recipient count.
     pub fn deliver(&self, channel: &[u8], payload: &[u8]) -> usize {
         let limit = *self.limit.read();
-        let direct = find(&self.channels, channel)
-            .map_or(0, |found| found.fan_out(&EncodedMessage::new(&[b"message", channel, payload]), &limit));
-        direct + self.deliver_to_patterns(channel, payload, &limit)
+        let mut recipients = 0;
+        if let Some(subscribers) = find(&self.channels, channel) {
+            recipients += subscribers.fan_out(&EncodedMessage::new(&[b"message", channel, payload]), &limit);
+        }
+        recipients + self.deliver_to_patterns(channel, payload, &limit)
     }
 
     /// Returns the number of recipients that [`PubSub::deliver`] would report.
@@ -83,20 +85,21 @@ impl PubSub {
             .filter(|(pattern, _)| glob::matches(pattern, channel))
             .map(|(pattern, subscribers)| (pattern.clone(), Arc::clone(subscribers)))
             .collect();
-        matching
-            .iter()
-            .map(|(pattern, found)| {
-                found.fan_out(&EncodedMessage::new(&[b"pmessage", pattern, channel, payload]), limit)
-            })
-            .sum()
+
+        let mut recipients = 0;
+        for (pattern, subscribers) in &matching {
+            let parts: [&[u8]; 4] = [b"pmessage", pattern, channel, payload];
+            recipients += subscribers.fan_out(&EncodedMessage::new(&parts), limit);
+        }
+        recipients
     }
 
     /// Delivers a message to a sharded channel and returns the recipient count. The caller holds the lock
     /// that orders the slot's messages.
     pub fn deliver_sharded(&self, channel: &[u8], payload: &[u8]) -> usize {
         let limit = *self.limit.read();
-        find(&self.shard_channels, channel)
-            .map_or(0, |found| found.fan_out(&EncodedMessage::new(&[b"smessage", channel, payload]), &limit))
+        let Some(subscribers) = find(&self.shard_channels, channel) else { return 0 };
+        subscribers.fan_out(&EncodedMessage::new(&[b"smessage", channel, payload]), &limit)
     }
 
     /// Cancels sharded subscriptions for slots that moved to another node, and notifies the subscribers.
@@ -105,8 +108,8 @@ impl PubSub {
         names.retain(|name| slots.contains(Slot::for_key(name)));
         let limit = *self.limit.read();
         for name in names {
-            let subscribers = find(&self.shard_channels, &name).map(|found| found.all()).unwrap_or_default();
-            for subscriber in subscribers {
+            let Some(channel) = find(&self.shard_channels, &name) else { continue };
+            for subscriber in channel.all() {
                 self.cancel_sharded(&subscriber, &name, &limit);
             }
         }
@@ -169,7 +172,9 @@ impl PubSub {
                         self.interest.remove(InterestTopic::Slot(Slot::for_key(name)));
                     }
                 }
-                SubscriptionKind::Shard => drop(remove(&self.shard_channels, name, subscriber)),
+                SubscriptionKind::Shard => {
+                    remove(&self.shard_channels, name, subscriber);
+                }
                 SubscriptionKind::Pattern => {
                     let mut patterns = self.patterns.write();
                     if patterns.get(name).is_some_and(|found| found.remove(subscriber)) {
@@ -219,7 +224,8 @@ fn find(channels: &Channels, name: &[u8]) -> Option<Arc<Channel>> {
 
 /// Removes a subscriber. Returns true if it was the last one and the channel was removed too.
 fn remove(channels: &Channels, name: &[u8], subscriber: &Subscriber) -> bool {
+    let Some(channel) = find(channels, name) else { return false };
+    let was_last = channel.remove(subscriber);
     // Recheck under the map lock, since a new subscriber may have joined in between.
-    find(channels, name).is_some_and(|found| found.remove(subscriber))
-        && channels.remove_if(name, |_, found| found.is_empty()).is_some()
+    was_last && channels.remove_if(name, |_, channel| channel.is_empty()).is_some()
 }
