@@ -1,7 +1,8 @@
 //! Consistency levels. Clients can request a level, and the `consistency` setting provides the default.
 
-/// Which nodes must have the data before a key command replies (CLIENT CONSISTENCY).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+/// Which nodes must have the data before a key command replies (CLIENT CONSISTENCY). Stricter levels compare
+/// as greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Consistency {
     /// Only this node, as in Redis. A failover may lose the data.
     #[default]

@@ -8,13 +8,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use rustidocs_runtime::client::connection::{Failure, Replies as _, RespConnection};
 use rustidocs_runtime::time::{self, Instant};
 use shared::limits::PROXY_DEDICATED_MAX;
-use shared::resp::write;
 use tokio::io::AsyncWriteExt;
 
 use super::mode::SessionMode;
 use super::replies::Replies;
 use super::{owner, pool};
-use crate::keyspace::database::Database;
 use crate::node::Node;
 
 /// A connection reserved for one client.
@@ -78,20 +76,26 @@ impl DedicatedConnection {
         self.connection.is_idle()
     }
 
-    /// Switches the connection to a database. Returns `None` if the remote node does not confirm the switch
-    /// in time. This is needed because a client may change databases after WATCH.
-    pub(super) async fn select_database(
+    /// Switches the connection to a session mode. Returns `None` if the remote node does not confirm the
+    /// switch in time. This is needed because a client may change its settings after WATCH.
+    pub(super) async fn switch_mode(
         mut self,
         node: &Node,
-        database: Database,
+        mode: SessionMode,
         deadline: Instant,
     ) -> Option<DedicatedConnection> {
-        if self.mode.database != database {
-            let mut request = Vec::new();
-            write::request(&mut request, &["SELECT", &database.number().to_string()]);
-            let replies = self.send_request(node, &request, 1, Some(deadline)).await.ok()?;
-            self.mode.database = (replies.last() == b"+OK\r\n").then_some(database)?;
+        let mut request = Vec::new();
+        let count = mode.write_requests(Some(self.mode), &mut request);
+        if count == 0 {
+            return Some(self);
         }
+
+        self.connection.decoder.set_protocol(mode.protocol);
+        let replies = self.send_request(node, &request, count, Some(deadline)).await.ok()?;
+        if (0..count).any(|index| replies.get(index).starts_with(b"-")) {
+            return None;
+        }
+        self.mode = mode;
         Some(self)
     }
 

@@ -169,8 +169,7 @@ impl Execution<'_> {
         };
         let deadline = Instant::now() + request_timeout(&self.node.config());
         if let Some(connection) = watch.connection.take()
-            && let Some(mut connection) =
-                connection.select_database(self.node, self.mode.database, deadline).await
+            && let Some(mut connection) = connection.switch_mode(self.node, self.mode, deadline).await
         {
             let answered = connection.send_request(self.node, request, 1, Some(deadline)).await;
             watch.connection = answered.is_ok_and(|replies| replies.last() == ok).then_some(connection);
@@ -186,8 +185,8 @@ impl Execution<'_> {
         let nothing = DedicatedOutcome { reply: nothing, ..DedicatedOutcome::default() };
         let Some(connection) = watch.connection else { return nothing };
         let deadline = Instant::now() + request_timeout(&self.node.config());
-        let selected = connection.select_database(self.node, self.mode.database, deadline).await;
-        let Some(mut connection) = selected else { return nothing };
+        let switched = connection.switch_mode(self.node, self.mode, deadline).await;
+        let Some(mut connection) = switched else { return nothing };
         match connection.send_request(self.node, request, requests, Some(deadline)).await {
             Ok(replies) if replies.redirect(0, requests).is_some() => nothing,
             Ok(replies) => {

@@ -7,11 +7,10 @@ use std::sync::Arc;
 use rustidocs_runtime::client::Address;
 use rustidocs_runtime::client::connection::{Connector, Failure, RespConnection};
 use rustidocs_runtime::time::{self, Duration, Instant};
-use shared::resp::{Protocol, ServerError, Value, write};
+use shared::resp::{ServerError, Value, write};
 
 use super::mode::SessionMode;
 use super::replies::Replies;
-use crate::keyspace::database::Database;
 use crate::node::Node;
 use crate::replication::handshake::authenticate;
 
@@ -69,21 +68,7 @@ pub(super) async fn connect(
 
     let mut request = Vec::new();
     let mut before = usize::from(authenticate(node, &mut request));
-    let mut say = |words: &[&str]| {
-        write::request(&mut request, words);
-        before += 1;
-    };
-    if mode.protocol == Protocol::Resp3 {
-        say(&["HELLO", "3"]);
-    }
-    // Always send the consistency level, even if it is ONE, since the remote node's default may differ.
-    say(&["CLIENT", "CONSISTENCY", mode.consistency.name()]);
-    if mode.no_touch {
-        say(&["CLIENT", "NO-TOUCH", "ON"]);
-    }
-    if mode.database != Database::FIRST {
-        say(&["SELECT", &mode.database.number().to_string()]);
-    }
+    before += mode.write_requests(None, &mut request);
     write::request(&mut request, &["CLIENT", "ID"]);
     write::request(&mut request, &["CLIENT", "PROXY", if is_shared { "SHARED" } else { "ON" }]);
 

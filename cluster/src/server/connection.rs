@@ -73,6 +73,11 @@ impl Suspension {
         let outcome = BatchOutcome { barriers: vec![barrier], ..BatchOutcome::default() };
         Suspension { outcome, own: Vec::new(), blocked_on: None, yields: false }
     }
+
+    /// True if the connection must wait for something before it runs more requests.
+    fn must_wait(&self) -> bool {
+        !self.outcome.barriers.is_empty() || self.outcome.forwarded.is_some() || self.blocked_on.is_some()
+    }
 }
 
 /// Serves a connection until it closes.
@@ -83,13 +88,9 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
     };
     if let Some(refusal) = rejection_reason(&node, peer) {
         node.stats.increment(Counter::RejectedConnections, 1);
-        // Do not wait for a client that is not reading the message.
-        let mut stream = stream;
-        let written = stream.write_all(refusal);
-        let _written = time::timeout(Duration::from_millis(REFUSAL_MS), written).await;
-        stream.send_close_notify();
-        return;
+        return reject(stream, refusal).await;
     }
+
     let session = new_session(&node, peer, local, stream.is_encrypted());
     let mut connection = Connection::new(node, Socket::Tcp(stream), session);
     if let Some(stream) = connection.stream.tcp().filter(|stream| stream.is_encrypted())
@@ -97,9 +98,19 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
     {
         return tracing::info!(%peer, %error, "Error accepting a client connection");
     }
+
     let why = connection.run().await;
-    connection.stream.tcp().into_iter().for_each(TcpStream::send_close_notify);
+    if let Some(stream) = connection.stream.tcp() {
+        stream.send_close_notify();
+    }
     tracing::trace!(id = connection.session.client.id, ?why, "connection ended");
+}
+
+/// Sends an error to a client that is not accepted.
+async fn reject(mut stream: TcpStream, error: &[u8]) {
+    // Do not wait for a client that is not reading the message.
+    let _written = time::timeout(Duration::from_millis(REFUSAL_MS), stream.write_all(error)).await;
+    stream.send_close_notify();
 }
 
 /// Registers an accepted client, and returns its session.
@@ -215,18 +226,17 @@ impl Connection {
             if let Some(barrier) = ready!(self.poll_sent(cx))? {
                 return Poll::Ready(Ok(Suspension::on_barrier(barrier)));
             }
+
             let flushed = self.poll_pushes(cx)?.is_ready();
             if self.closing && flushed {
                 return Poll::Ready(Err(CloseReason::Asked));
             }
-            if self.closing || self.output.len() - self.sent > UNSENT_BYTES_MAX {
+            if self.closing || self.unsent_bytes() > UNSENT_BYTES_MAX {
                 return Poll::Pending;
             }
+
             let suspend = ready!(self.poll_requests(cx))?;
-            if !suspend.outcome.barriers.is_empty()
-                || suspend.outcome.forwarded.is_some()
-                || suspend.blocked_on.is_some()
-            {
+            if suspend.must_wait() {
                 return Poll::Ready(Ok(suspend));
             }
             if suspend.yields {
@@ -241,91 +251,137 @@ impl Connection {
         SCRATCH.with_borrow_mut(|scratch| {
             scratch.clear();
             let mut suspend = if self.input.is_empty() {
-                let mut buffer = ReadBuf::new(&mut scratch.input);
-                ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))
-                    .map_err(|_| CloseReason::Gone)?;
-                let filled = buffer.filled().len();
-                if filled == 0 {
-                    return Poll::Ready(Err(CloseReason::Gone));
-                }
-                self.session.client.traffic.read(filled);
-                let input = std::mem::take(&mut scratch.input);
-                let (consumed, suspend) = self.run_requests(&input[..filled], scratch);
-                self.input.extend_from_slice(&input[consumed..filled]);
-                scratch.input = input;
-                suspend
+                ready!(self.poll_new_requests(cx, scratch))?
             } else {
-                if self.input.len() < self.needed {
-                    self.input
-                        .reserve(READ_BYTES.max((self.needed - self.input.len()).min(self.input.len())));
-                    ready!(self.poll_read_more(cx))?;
-                }
-                let mut input = std::mem::take(&mut self.input);
-                let (consumed, suspend) = self.run_requests(&input, scratch);
-                if consumed < input.len() {
-                    input.drain(..consumed);
-                    self.input = input;
-                }
-                suspend
+                ready!(self.poll_buffered_requests(cx, scratch))?
             };
-            if !scratch.output.is_empty() || suspend.outcome.forwarded.is_some() {
-                self.hold_until_sent(suspend.outcome.unsent);
-            }
-            if suspend.outcome.forwarded.is_some() {
-                suspend.own.extend_from_slice(&scratch.output);
-            } else if !suspend.outcome.barriers.is_empty() || self.unsent.is_some() {
-                self.output.extend_from_slice(&scratch.output);
-            } else if suspend.blocked_on.is_none()
-                && !self.closing
-                && (1..=DEFERRED_BYTES_MAX).contains(&scratch.output.len())
-            {
-                // Back-to-back writes wake clients less often. This saves 10% of CPU time with 50 clients at
-                // pipeline 16.
-                self.output.extend_from_slice(&scratch.output);
-                suspend.yields = true;
-            } else {
-                self.send_replies(cx, &scratch.output)?;
-            }
+            self.send_or_hold_replies(cx, &scratch.output, &mut suspend)?;
             Poll::Ready(Ok(suspend))
         })
     }
 
+    /// Reads requests into the worker's scratch buffer and runs them there. Only the rest is copied to
+    /// `input`.
+    #[inline]
+    fn poll_new_requests(
+        &mut self,
+        cx: &mut Context<'_>,
+        scratch: &mut Scratch,
+    ) -> Poll<Result<Suspension, CloseReason>> {
+        let mut buffer = ReadBuf::new(&mut scratch.input);
+        ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer)).map_err(|_| CloseReason::Gone)?;
+        let filled = buffer.filled().len();
+        if filled == 0 {
+            return Poll::Ready(Err(CloseReason::Gone));
+        }
+        self.session.client.traffic.read(filled);
+
+        let input = std::mem::take(&mut scratch.input);
+        let (consumed, suspend) = self.run_requests(&input[..filled], scratch);
+        self.input.extend_from_slice(&input[consumed..filled]);
+        scratch.input = input;
+        Poll::Ready(Ok(suspend))
+    }
+
+    /// Runs the requests in `input`, reading more first if the next request is incomplete.
+    #[inline]
+    fn poll_buffered_requests(
+        &mut self,
+        cx: &mut Context<'_>,
+        scratch: &mut Scratch,
+    ) -> Poll<Result<Suspension, CloseReason>> {
+        if self.input.len() < self.needed {
+            // The client chooses `needed`, so the buffer at most doubles.
+            let missing = self.needed - self.input.len();
+            let growth = missing.min(self.input.len()).max(READ_BYTES);
+            self.input.reserve(growth);
+            ready!(self.poll_read_more(cx))?;
+        }
+
+        let mut input = std::mem::take(&mut self.input);
+        let (consumed, suspend) = self.run_requests(&input, scratch);
+        if consumed < input.len() {
+            input.drain(..consumed);
+            self.input = input;
+        }
+        Poll::Ready(Ok(suspend))
+    }
+
+    /// Sends a batch's replies, or stores them if they must wait.
+    #[inline]
+    fn send_or_hold_replies(
+        &mut self,
+        cx: &mut Context<'_>,
+        replies: &[u8],
+        suspend: &mut Suspension,
+    ) -> Result<(), CloseReason> {
+        let has_forwarded = suspend.outcome.forwarded.is_some();
+        if !replies.is_empty() || has_forwarded {
+            self.hold_until_sent(suspend.outcome.unsent);
+        }
+        if has_forwarded {
+            suspend.own.extend_from_slice(replies);
+            return Ok(());
+        }
+        if !suspend.outcome.barriers.is_empty() || self.unsent.is_some() {
+            self.output.extend_from_slice(replies);
+            return Ok(());
+        }
+
+        // Back-to-back writes wake clients less often. This saves 10% of CPU time with 50 clients at
+        // pipeline 16.
+        let is_small = (1..=DEFERRED_BYTES_MAX).contains(&replies.len());
+        if is_small && suspend.blocked_on.is_none() && !self.closing {
+            self.output.extend_from_slice(replies);
+            suspend.yields = true;
+            return Ok(());
+        }
+        self.send_replies(cx, replies)
+    }
+
+    /// Returns the number of bytes in `output` that have not been written to the socket.
+    fn unsent_bytes(&self) -> usize {
+        self.output.len() - self.sent
+    }
+
     /// Closes the connection if pending output exceeds `client-output-buffer-limit`.
     fn check_output_limit(&mut self) -> Result<(), CloseReason> {
-        let unsent = (self.output.len() - self.sent) as u64;
-        self.session.client.unsent_bytes.store(unsent as usize, Ordering::Relaxed);
-        if unsent <= READ_BYTES as u64 {
+        let unsent = self.unsent_bytes();
+        self.session.client.unsent_bytes.store(unsent, Ordering::Relaxed);
+        if unsent <= READ_BYTES {
             self.over_since = None;
             return Ok(());
         }
-        if !self.session.authenticated && unsent > UNAUTHENTICATED_UNSENT_BYTES_MAX as u64 {
-            tracing::debug!(
-                id = self.session.client.id,
-                "closing an unauthenticated client that is not reading replies"
-            );
+
+        let id = self.session.client.id;
+        if !self.session.authenticated && unsent > UNAUTHENTICATED_UNSENT_BYTES_MAX {
+            tracing::debug!(id, "closing an unauthenticated client that is not reading replies");
             return Err(CloseReason::Gone);
         }
+
         let config = self.node.config();
         let subscribed = self.session.is_subscribed();
         let limit = if subscribed { config.output_limit_pubsub } else { config.output_limit_normal };
-        let over_soft = limit.soft_bytes > 0 && unsent > limit.soft_bytes;
-        self.over_since = if over_soft { self.over_since.or_else(|| Some(Instant::now())) } else { None };
-        let soft = Duration::from_secs(limit.soft_s);
-        let over_long = self.over_since.is_some_and(|since| since.elapsed() >= soft);
-        if limit.hard_bytes > 0 && unsent > limit.hard_bytes || over_long {
-            tracing::warn!(
-                id = self.session.client.id,
-                unsent,
-                "closing a client that is not reading replies"
-            );
+        let exceeds = |limit_bytes: u64| limit_bytes > 0 && unsent as u64 > limit_bytes;
+        if exceeds(limit.soft_bytes) {
+            self.over_since.get_or_insert_with(Instant::now);
+        } else {
+            self.over_since = None;
+        }
+
+        let grace_period = Duration::from_secs(limit.soft_s);
+        let is_overdue = self.over_since.is_some_and(|since| since.elapsed() >= grace_period);
+        if exceeds(limit.hard_bytes) || is_overdue {
+            tracing::warn!(id, unsent, "closing a client that is not reading replies");
             self.node.stats.increment(Counter::OutputLimitDisconnections, 1);
             return Err(CloseReason::Gone);
         }
         Ok(())
     }
 
-    /// Runs the complete requests in `input`, stopping when the replies reach [`BATCH_REPLY_BYTES_MAX`]
-    /// bytes. Returns the number of bytes consumed and the event that the last request is blocked on.
+    /// Runs the complete requests in `input` as one batch. The batch ends early when the replies reach
+    /// [`BATCH_REPLY_BYTES_MAX`] bytes, or when a request changes a setting that the batch shares. Returns
+    /// the number of bytes consumed and the event that the last request is blocked on.
     fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspension) {
         access::refresh(&self.node, &mut self.session);
         let _appends = self.node.log.store().map(persistence::Store::begin_batch);
@@ -333,20 +389,27 @@ impl Connection {
         self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
         // This lets CONFIG SET apply to clients that stay connected for months.
         self.session.consistency = self.session.asked_consistency.unwrap_or(batch.config.consistency);
+        self.session.ends_batch = false;
+
+        // This guarantees that a client receives all push messages queued before a request ahead of that
+        // request's reply.
         if self.session.tracking.is_some() {
-            // This guarantees that a client receives all push messages queued before a request ahead of that
-            // request's reply.
-            self.session.client.outbox.take().iter().for_each(|push| scratch.output.extend_from_slice(push));
+            for push in self.session.client.outbox.take() {
+                scratch.output.extend_from_slice(&push);
+            }
         }
-        let (mut consumed, mut yields) = (0, false);
+
         let reply_bytes_max = if self.session.authenticated {
             BATCH_REPLY_BYTES_MAX
         } else {
             UNAUTHENTICATED_BATCH_REPLY_BYTES_MAX
         };
+        let mut consumed = 0;
+        let mut yields = false;
         let blocked_on = loop {
-            if scratch.output.len() > reply_bytes_max {
-                (self.needed, yields) = (0, true);
+            if scratch.output.len() > reply_bytes_max || self.session.ends_batch {
+                self.needed = 0;
+                yields = true;
                 break None;
             }
             match batch.run_next(&input[consumed..], &mut self.session, scratch) {
@@ -360,10 +423,8 @@ impl Connection {
                 DispatchResult::Incomplete { needed } => {
                     self.needed = needed;
                     if (input.len() - consumed) as u64 > self.node.config().query_buffer_bytes_max {
-                        tracing::warn!(
-                            id = self.session.client.id,
-                            "closing a client that exceeded client-query-buffer-limit"
-                        );
+                        let id = self.session.client.id;
+                        tracing::warn!(id, "closing a client that exceeded client-query-buffer-limit");
                         self.node.stats.increment(Counter::QueryLimitDisconnections, 1);
                         consumed = input.len();
                         self.closing = true;
@@ -381,6 +442,7 @@ impl Connection {
                 }
             }
         };
+
         self.session.client.input_bytes.store(input.len() - consumed, Ordering::Relaxed);
         let outcome = batch.end(&mut self.session);
         access::refresh(&self.node, &mut self.session);
@@ -428,8 +490,9 @@ impl Connection {
             let written = written.map_err(|_| CloseReason::Gone)?;
             self.sent += written;
             self.session.client.traffic.record_write(written);
-            self.session.client.unsent_bytes.store(self.output.len() - self.sent, Ordering::Relaxed);
+            self.session.client.unsent_bytes.store(self.unsent_bytes(), Ordering::Relaxed);
         }
+
         self.sent = 0;
         if self.output.capacity() > READ_BYTES {
             self.output = Vec::new();

@@ -4,39 +4,28 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::Generation;
-use rustidocs_runtime::time::Instant;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
-use shared::resp::write;
-use shared::resp::{Protocol, inline};
+use shared::resp::{inline, write};
 
 use super::access;
 use super::barrier::{Barrier, ReplyDependencies};
 use super::blocked::BlockReason;
 use super::command::cluster::endpoint;
-use super::command::connection::client::redirect_to_primary;
 use super::command::{Handler, ResolvedCommand, SessionContext, table, transaction};
 use super::monitor::{self, Caller};
-use super::pause;
 use super::prefetch::Prefetch;
 use super::scratch::Scratch;
-use super::scripting::slow;
 use super::session::{ReplyMode, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{
-    Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, bail, flag, stream,
-};
-use crate::commit::route::{self, ClientFlags, Route};
-use crate::commit::{self, CommandOutcome, eviction};
+use crate::command::{Args, Clock, CommandError, OwnedRequest, Reply, Result, bail, flag};
+use crate::commit::route::Route;
+use crate::commit::{self, CommandOutcome};
 use crate::config::Config;
-use crate::config::Consistency;
 use crate::config::validated::EndpointType;
 use crate::node::Node;
 use crate::proxy::batch::ForwardBatch;
 use crate::proxy::forwarded_session;
-
-/// Maximum number of request bytes quoted in an error message.
-const QUOTED_BYTES_MAX: usize = 128;
 
 /// The result of processing the next request in the input.
 pub(super) enum DispatchResult {
@@ -76,7 +65,8 @@ pub(super) struct BatchOutcome {
     pub(super) promotions: Option<u64>,
 }
 
-/// Requests that arrived together on a connection. They share one timestamp and configuration.
+/// Requests that arrived together on a connection. They share one timestamp, configuration and
+/// consistency level.
 pub(super) struct RequestBatch<'b> {
     pub(super) node: &'b Arc<Node>,
     pub(super) config: Arc<Config>,
@@ -85,7 +75,7 @@ pub(super) struct RequestBatch<'b> {
     timing: CommandTiming,
     dependencies: ReplyDependencies,
     /// True if a command in this batch passed the memory check.
-    has_room: bool,
+    pub(super) has_room: bool,
     /// True if the current request is the last one received.
     last: bool,
     pub(super) prefetch: Prefetch,
@@ -124,12 +114,10 @@ impl<'b> RequestBatch<'b> {
         self.timing.flush(&self.node.stats);
         session.client.traffic.record_commands(self.commands);
         session.update_client_info(self.clock.now_ms, self.timing.last_command());
+
+        let subscriptions = session.new_subscriptions.take();
         BatchOutcome {
-            barriers: self.dependencies.barriers(
-                self.node,
-                session.consistency,
-                session.new_subscriptions.take(),
-            ),
+            barriers: self.dependencies.barriers(self.node, session.consistency, subscriptions),
             forwarded: self.forwarded.take(),
             unsent: self.dependencies.generation_to_send(session.consistency),
             promotions: self.dependencies.keys.then_some(self.dependencies.promotions),
@@ -144,12 +132,13 @@ impl<'b> RequestBatch<'b> {
         scratch: &mut Scratch,
     ) -> DispatchResult {
         let Scratch { output, words, prefetch_words, effects, .. } = scratch;
-        let bounds = if session.authenticated {
+        let limits = if session.authenticated {
             RequestLimits { bulk_bytes_max: self.config.bulk_bytes_max, ..RequestLimits::AUTHENTICATED }
         } else {
             RequestLimits::UNAUTHENTICATED
         };
-        let (bytes, ran) = match decode_with_limits(&bounds, input, words) {
+
+        let (bytes, ran) = match decode_with_limits(&limits, input, words) {
             Ok(DecodedRequest::Incomplete { needed }) => return DispatchResult::Incomplete { needed },
             Ok(DecodedRequest::Request { consumed }) if words.is_empty() => {
                 return DispatchResult::Ran { bytes: consumed };
@@ -157,24 +146,34 @@ impl<'b> RequestBatch<'b> {
             Ok(DecodedRequest::Request { consumed }) => {
                 self.last = consumed == input.len();
                 self.prefetch.before_request(&self.node.keyspace, (input, consumed), prefetch_words);
-                (consumed, self.run(Args::new(input, words, &input[..consumed]), session, effects, output))
+                let args = Args::new(input, words, &input[..consumed]);
+                (consumed, self.run(args, session, effects, output))
             }
             Ok(DecodedRequest::Inline { line, consumed }) => {
                 self.last = consumed == input.len();
                 let mut buffer = Vec::new();
-                match inline::split(&input[line], &mut buffer, words) {
-                    Ok(()) if words.is_empty() => return DispatchResult::Ran { bytes: consumed },
-                    Ok(()) if is_http(&Args::new(&buffer, words, &[])) => return DispatchResult::Close,
-                    Ok(()) => (consumed, self.run(Args::new(&buffer, words, &[]), session, effects, output)),
-                    Err(error) => return protocol_error(output, &error),
+                if let Err(error) = inline::split(&input[line], &mut buffer, words) {
+                    return protocol_error(output, &error);
                 }
+                if words.is_empty() {
+                    return DispatchResult::Ran { bytes: consumed };
+                }
+                let args = Args::new(&buffer, words, &[]);
+                if is_http(&args) {
+                    return DispatchResult::Close;
+                }
+                (consumed, self.run(args, session, effects, output))
             }
             Err(error) => return protocol_error(output, &error),
         };
-        self.commands += u64::from(!matches!(ran, RequestOutcome::Later));
-        if let Some(text) = effects.unsynced_move.take() {
-            self.dependencies.unsynced_move = self.dependencies.unsynced_move.max(Some(text));
+
+        if !matches!(ran, RequestOutcome::Later) {
+            self.commands += 1;
         }
+        if let Some(revision) = effects.unsynced_move.take() {
+            self.dependencies.unsynced_move = self.dependencies.unsynced_move.max(Some(revision));
+        }
+
         match ran {
             RequestOutcome::Later => DispatchResult::Later,
             RequestOutcome::Done => DispatchResult::Ran { bytes },
@@ -195,13 +194,16 @@ impl<'b> RequestBatch<'b> {
         if self.forwarded.is_some() && self.must_wait_for_forwarded(&args) {
             return RequestOutcome::Later;
         }
-        let (asked, mut loaded) = (session.flags.asking, session.loaded.take());
+        let was_asking = session.flags.asking;
+        let mut loaded = session.loaded.take();
         let mut reply = Reply::new(output, session.protocol);
+
         let allowed = match self.blocked_by_script_until(&args, session) {
             Ok(Some(until)) => return RequestOutcome::Blocked(BlockReason::SlowScript(until)),
             Ok(None) => self.admit(&args, session, effects),
             Err(busy) => Err(busy),
         };
+
         let result = match allowed {
             Err(error @ CommandError::InTransfer(_)) => Err(error),
             Err(error) => match self.forward(&args, error, session, effects, &mut reply) {
@@ -215,23 +217,14 @@ impl<'b> RequestBatch<'b> {
             },
             Ok((_, route)) if self.conflicts_with_forwarded(&route) => return RequestOutcome::Later,
             Ok((found, route)) if session.transaction.is_some() && !found.spec.has(flag::NOT_QUEUED) => {
-                let clock = Clock { database: session.next_database(), ..self.clock };
-                match commit::check_queued(self.node, effects, (found.spec, &args), &route, clock) {
-                    Ok(()) => self.queue(found, &args, session, &mut reply),
-                    Err(error @ CommandError::InTransfer(_)) => Err(error),
-                    // This EXEC will be forwarded.
-                    Err(error) if self.should_forward(session) && error.is_redirection() => {
-                        self.queue(found, &args, session, &mut reply)
-                    }
-                    Err(error) => Err(self.reject(&args, session, error)),
-                }
+                self.check_and_queue(found, &route, &args, session, effects, &mut reply)
             }
             Ok((found, route)) => match self.paused_until(found, &args, session) {
                 Some(_) if session.never_blocks() => Err(forwarded_session::WOULD_WAIT),
                 Some(until) => return RequestOutcome::Blocked(BlockReason::ClientPause(until)),
                 None => {
-                    if let Some(on) = self.load_cold_values((found.spec, &args, &route), session, &mut loaded)
-                    {
+                    let request = (found.spec, &args, &route);
+                    if let Some(on) = self.load_cold_values(request, session, &mut loaded) {
                         return RequestOutcome::Blocked(on);
                     }
                     match self.execute(found, &route, args, session, effects, &mut reply) {
@@ -241,6 +234,7 @@ impl<'b> RequestBatch<'b> {
                 }
             },
         };
+
         if let Err(CommandError::InTransfer(slot)) = result
             && !session.never_blocks()
             && let Some(until) = session.transfer_deadline()
@@ -249,39 +243,46 @@ impl<'b> RequestBatch<'b> {
             return RequestOutcome::Blocked(BlockReason::SlotTransfer(slot, until));
         }
         session.waiting_since = None;
-        let result = match result {
-            Err(error @ CommandError::InTransfer(_)) => Err(self.reject(&args, session, error)),
-            result => result,
-        };
-        let ran = result.unwrap_or_else(|error| {
-            reply.discard();
-            Self::record_rejection(&args, &error, session);
-            self.node.stats.record_error(&error);
-            reply.error(&self.rewrite_redirect(error, session));
+
+        let outcome = result.unwrap_or_else(|error| {
+            self.reply_with_error(&args, session, error, &mut reply);
             RequestOutcome::Done
         });
-        // ASKING is valid for one command or one transaction.
-        let runs_again = || matches!(&ran, RequestOutcome::Blocked(on) if on.retries_request());
-        if asked && session.transaction.is_none() && !args.is_keyword(0, "asking") && !runs_again() {
-            session.flags.asking = false;
-        }
-        if let Some(tracking) = &mut session.tracking {
-            // CLIENT CACHING is also valid for only one command or one transaction.
-            tracking.caching &= session.transaction.is_some() || args.is_keyword(0, "client");
-        }
+        expire_one_time_flags(session, &args, was_asking, &outcome);
         // Use the current state, so CLIENT REPLY ON receives a reply regardless of the previous mode.
         if session.replies != ReplyMode::On && !reply.is_push() {
             reply.discard();
         }
-        // A blocked request receives its reply once it unblocks.
-        if matches!(ran, RequestOutcome::Done | RequestOutcome::Close) {
-            session.finish_request();
-        } else if matches!(ran, RequestOutcome::Blocked(_))
-            && let Some(found) = table::find(args.at(0))
-        {
-            access::record_blocked_request(session, found, &args);
+
+        match outcome {
+            RequestOutcome::Done | RequestOutcome::Close => session.finish_request(),
+            // A blocked request receives its reply once it unblocks.
+            RequestOutcome::Blocked(_) => {
+                if let Some(found) = table::find(args.at(0)) {
+                    access::record_blocked_request(session, found, &args);
+                }
+            }
+            RequestOutcome::Later => {}
         }
-        ran
+        outcome
+    }
+
+    /// Replaces a request's reply with an error.
+    fn reply_with_error(
+        &self,
+        args: &Args<'_>,
+        session: &mut Session,
+        mut error: CommandError,
+        reply: &mut Reply<'_>,
+    ) {
+        // The request has stopped waiting for the slot transfer, so it now counts as rejected.
+        if matches!(error, CommandError::InTransfer(_)) {
+            error = self.reject(args, session, error);
+        }
+        reply.discard();
+        Self::record_rejection(args, &error, session);
+        self.node.stats.record_error(&error);
+        reply.error(&self.rewrite_redirect(error, session));
     }
 
     /// Adapts an error for the client. Redirects are rewritten to use the target's preferred endpoint and the
@@ -296,6 +297,7 @@ impl<'b> RequestBatch<'b> {
         endpoint::rewrite_redirect(self.node, preferred, session.client.encrypted, error)
     }
 
+    /// Runs the handler of an admitted request, and records what its reply depends on.
     pub(super) fn execute(
         &mut self,
         found: ResolvedCommand,
@@ -313,8 +315,13 @@ impl<'b> RequestBatch<'b> {
         if let Some(tracking) = &session.tracking {
             tracking.track_before_run(found.spec, &args);
         }
-        let (client, database) = (session.client.id, session.database);
-        let clock = Clock { no_touch: session.no_touch, client, database, ..self.clock };
+
+        let clock = Clock {
+            no_touch: session.no_touch,
+            client: session.client.id,
+            database: session.database,
+            ..self.clock
+        };
         let result = match found.handler {
             Handler::Keys(handler) => {
                 self.dependencies.keys |= !self.node.replication.is_replica();
@@ -337,23 +344,22 @@ impl<'b> RequestBatch<'b> {
                 {
                     return Ok(ran);
                 }
-                let touches =
+
+                let accesses_keys =
                     found.spec.name == "exec" || found.spec.has(flag::SCRIPT) || *route != Route::NoKeys;
-                self.dependencies.keys |= touches && !self.node.replication.is_replica();
+                self.dependencies.keys |= accesses_keys && !self.node.replication.is_replica();
                 let mut context =
                     SessionContext::new(self.node, &self.config, session, clock, Some(&mut *effects));
-                handler(&mut context, args, reply).map(|()| match context.finish() {
-                    (true, _) => RequestOutcome::Close,
-                    (false, Some(on)) => RequestOutcome::Blocked(on),
-                    (false, None) => RequestOutcome::Done,
-                })
+                handler(&mut context, args, reply).map(|()| context.finish())
             }
         };
+
         if let Some(appended) = effects.appended.take() {
             self.dependencies.keys |= !self.node.replication.is_replica();
             session.record_write(appended.generation, self.dependencies.promotions);
             self.dependencies.record_write(appended, self.config.appendfsync);
         }
+
         self.timing.end(found, (&args, reply.len()), self.last, session, &self.config, self.node);
         if is_monitored && monitor::is_reported_after_run(found) {
             monitor::feed(self.node, session, found, &args, Caller::Client);
@@ -379,6 +385,29 @@ impl<'b> RequestBatch<'b> {
         error
     }
 
+    /// Queues a request after MULTI, unless its slot is migrating and its keys are on another node.
+    #[inline]
+    fn check_and_queue(
+        &self,
+        found: ResolvedCommand,
+        route: &Route,
+        args: &Args<'_>,
+        session: &mut Session,
+        effects: &mut PendingEffects,
+        reply: &mut Reply<'_>,
+    ) -> Result<RequestOutcome> {
+        let clock = Clock { database: session.next_database(), ..self.clock };
+        match commit::check_queued(self.node, effects, (found.spec, args), route, clock) {
+            Ok(()) => self.queue(found, args, session, reply),
+            Err(error @ CommandError::InTransfer(_)) => Err(error),
+            // This EXEC will be forwarded.
+            Err(error) if self.should_forward(session) && error.is_redirection() => {
+                self.queue(found, args, session, reply)
+            }
+            Err(error) => Err(self.reject(args, session, error)),
+        }
+    }
+
     /// Queues a request after MULTI.
     pub(super) fn queue(
         &self,
@@ -398,130 +427,39 @@ impl<'b> RequestBatch<'b> {
             reply.simple("QUEUED");
             return Ok(RequestOutcome::Done);
         }
+
         let request = OwnedRequest::copy(args);
         transaction.bytes += request.memory_bytes();
         if transaction.bytes as u64 > self.config.query_buffer_bytes_max {
             tracing::warn!(id = session.client.id, "a transaction exceeded client-query-buffer-limit");
             return Ok(RequestOutcome::Close);
         }
-        transaction.database =
-            transaction::selected_database(found, args, &self.config).or(transaction.database);
+
+        if let Some(database) = transaction::selected_database(found, args, &self.config) {
+            transaction.database = Some(database);
+        }
         transaction.queue.push((found, request));
         reply.simple("QUEUED");
         Ok(RequestOutcome::Done)
     }
+}
 
-    /// If a slow script is blocking this request, returns the time until which the request should wait.
-    #[inline]
-    fn blocked_by_script_until(&self, args: &Args<'_>, session: &Session) -> Result<Option<Instant>> {
-        // An unauthenticated client receives NOAUTH immediately.
-        match self.is_held_back.then(|| table::find(args.at(0))).flatten() {
-            Some(found) if session.authenticated => {
-                slow::blocked_until(self.node, &self.config, (found.spec, args))
-            }
-            _ => Ok(None),
+/// Clears the flags that are valid for only one command or one transaction: ASKING and CLIENT CACHING.
+#[inline]
+fn expire_one_time_flags(session: &mut Session, args: &Args<'_>, was_asking: bool, outcome: &RequestOutcome) {
+    if session.transaction.is_some() {
+        return;
+    }
+    if was_asking && !args.is_keyword(0, "asking") {
+        let runs_again = matches!(outcome, RequestOutcome::Blocked(on) if on.retries_request());
+        if !runs_again {
+            session.flags.asking = false;
         }
     }
-
-    /// If CLIENT PAUSE blocks this command, returns the time at which the pause ends.
-    #[inline]
-    pub(super) fn paused_until(
-        &self,
-        found: ResolvedCommand,
-        args: &Args<'_>,
-        session: &Session,
-    ) -> Option<Instant> {
-        pause::paused_until(
-            self.node,
-            &self.node.clients.current_pause()?,
-            (found.spec, args),
-            session,
-            self.clock.now_ms,
-        )
-    }
-
-    /// If a request was rejected only because this primary is handing over its role, returns the deadline for
-    /// waiting on the handover. After the handover, the request goes to the new primary.
-    #[cold]
-    fn handover_deadline(&self, error: &CommandError) -> Option<Instant> {
-        let paused = self.node.clients.current_pause()?;
-        let transient =
-            matches!(error, CommandError::ReadOnly) || error.to_string().starts_with("CLUSTERDOWN");
-        let handed_over = self.config.cluster_enabled && transient;
-        (handed_over && paused.until > Instant::now()).then_some(paused.until)
-    }
-
-    /// Frees memory if the command requires it. This is done at most once per batch.
-    #[inline]
-    pub(super) fn ensure_memory(&mut self, spec: &CommandSpec, effects: &mut PendingEffects) -> Result {
-        if self.config.maxmemory == 0 || self.has_room || !spec.has(flag::DENY_OOM) {
-            return Ok(());
-        }
-        self.has_room =
-            eviction::evict_until_under_limit(self.node, &self.config, effects, self.clock.now_ms);
-        if self.has_room { Ok(()) } else { Err(CommandError::OutOfMemory) }
-    }
-
-    /// Resolves a request's command and route. If the request is rejected, counts the rejection and returns
-    /// the reason.
-    #[inline]
-    fn admit(
-        &mut self,
-        args: &Args<'_>,
-        session: &Session,
-        effects: &mut PendingEffects,
-    ) -> Result<(ResolvedCommand, Route)> {
-        let found = table::find(args.at(0)).ok_or_else(|| unknown_command_error(args))?;
-        let allowed = self.route(found, args, session).and_then(|route| {
-            match self.ensure_memory(found.spec, effects) {
-                Err(error) if !stream::is_oom_exempt(args) => Err(error),
-                _ => Ok((found, route)),
-            }
-        });
-        match &allowed {
-            Ok((_, Route::Slot(slot)))
-                if session.forwarded.as_ref().is_some_and(|forwarded| forwarded.was_rejected(*slot)) =>
-            {
-                return Err(forwarded_session::STUCK);
-            }
-            Ok(_) => {}
-            // The request is forwarded.
-            Err(CommandError::Moved(..)) if self.config.cluster_proxy || session.always_forwards => {}
-            Err(_) => self.node.stats.record_rejected_call(found.stats_row(args)),
-        }
-        allowed
-    }
-
-    /// Returns a request's route, if the session can currently run it.
-    #[inline]
-    pub(super) fn route(&self, found: ResolvedCommand, args: &Args<'_>, session: &Session) -> Result<Route> {
-        let spec = found.spec;
-        if !spec.accepts_arity(args.len()) {
-            return Err(CommandError::Arity(spec.name.to_owned()));
-        }
-        if !session.authenticated && !spec.has(flag::NO_AUTH) {
-            return Err(CommandError::NoAuth);
-        }
-        // Check before routing, so forwarded requests are checked too.
-        access::check(self.node, session, found, args, access::Context::TopLevel)?;
-        let readonly = session.flags.readonly && session.consistency == Consistency::One;
-        let flags = ClientFlags { readonly, ..session.flags };
-        let route = route::route(spec, args, &self.config, &self.node.view, flags)?;
-        if matches!(route, Route::All | Route::OneByOne) {
-            self.check_all_keys_local(spec, session)?;
-        }
-        if self.node.replication.is_replica() {
-            redirect_to_primary(self.node, spec, session)?;
-        }
-        self.node.check_state(spec, &self.config)?;
-        if self.node.log.is_damaged() {
-            self.node.log.check_damage(spec, args)?;
-        }
-        if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.is_subscribed()
-        {
-            return Err(CommandError::WhileSubscribed(spec.name));
-        }
-        Ok(route)
+    if let Some(tracking) = &mut session.tracking
+        && !args.is_keyword(0, "client")
+    {
+        tracking.caching = false;
     }
 }
 
@@ -541,19 +479,4 @@ fn is_http(args: &Args<'_>) -> bool {
         );
     }
     is_http
-}
-
-fn unknown_command_error(args: &Args<'_>) -> CommandError {
-    let short =
-        |bytes: &[u8]| String::from_utf8_lossy(&bytes[..bytes.len().min(QUOTED_BYTES_MAX)]).into_owned();
-    let mut quoted = String::new();
-    for word in args.from(1) {
-        if quoted.len() >= QUOTED_BYTES_MAX {
-            break;
-        }
-        let room = QUOTED_BYTES_MAX - quoted.len();
-        quoted += &format!("'{}' ", String::from_utf8_lossy(&word[..word.len().min(room)]));
-    }
-    let name = short(args.at(0));
-    CommandError::Unknown(format!("ERR unknown command '{name}', with args beginning with: {quoted}"))
 }

@@ -6,6 +6,7 @@
 //! - [`connection`]: the read, execute, write loop. `dispatch`: a single request. `forwarding`: requests for
 //!   other nodes. `prefetch`: prefetches memory for upcoming requests. `timing`: command timing. [`blocked`]:
 //!   events that block a client. `pause`: the commands blocked by CLIENT PAUSE. `cold`: loads cold values.
+//! - `admission`: the checks that a request passes before it runs. [`access`]: permissions.
 //! - `barrier`: decides when a reply can be sent. `scratch`: buffers shared by a worker's connections.
 //! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: the in-process client
 //!   that these two modules use to run commands.
@@ -14,6 +15,7 @@
 //! - [`command`]: connection and server commands, and the command table.
 
 pub mod access;
+mod admission;
 mod barrier;
 pub mod blocked;
 mod cold;

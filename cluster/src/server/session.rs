@@ -63,8 +63,12 @@ pub struct Session {
     pub flags: ClientFlags,
     /// The level set by CLIENT CONSISTENCY. Defaults to the `consistency` setting.
     pub asked_consistency: Option<Consistency>,
-    /// The current batch's consistency level.
+    /// The consistency level of every request in the current batch. A new level takes effect in the next
+    /// batch.
     pub consistency: Consistency,
+    /// Set by a request that changes something that is read once per batch: the consistency level or
+    /// the configuration. Later requests then run in a new batch.
+    pub ends_batch: bool,
     /// When the request started waiting for a slot transfer.
     pub waiting_since: Option<Instant>,
     /// The time at which the request started blocking on keys.
@@ -166,7 +170,8 @@ impl Session {
     /// land in an earlier generation.
     pub fn record_write(&mut self, generation: Generation, promotions: u64) {
         let before = self.generation.filter(|_| self.promotions == promotions);
-        (self.generation, self.promotions) = (before.max(Some(generation)), promotions);
+        self.generation = before.max(Some(generation));
+        self.promotions = promotions;
     }
 
     /// Creates a session for a new connection.
@@ -189,6 +194,7 @@ impl Session {
             flags: ClientFlags::default(),
             asked_consistency: None,
             consistency: Consistency::One,
+            ends_batch: false,
             waiting_since: None,
             blocked_since: None,
             forwarded: None,
@@ -249,6 +255,19 @@ impl Session {
         (Instant::now() < until).then_some(until)
     }
 
+    /// Sets the consistency level for later requests. `None` selects the `consistency` setting.
+    pub fn set_consistency(&mut self, level: Option<Consistency>) {
+        self.asked_consistency = level;
+        self.ends_batch = true;
+    }
+
+    /// Returns the flags that requests are routed by. READONLY applies only at consistency level ONE.
+    #[inline]
+    pub fn routing_flags(&self) -> ClientFlags {
+        let readonly = self.flags.readonly && self.consistency == Consistency::One;
+        ClientFlags { readonly, ..self.flags }
+    }
+
     /// Selects a database.
     pub fn select(&mut self, database: Database) {
         self.database = database;
@@ -294,7 +313,8 @@ mod tests {
             writer.step().unwrap();
             store.generation()
         };
-        let (first, second) = (next(), next());
+        let first = next();
+        let second = next();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 1));
         let mut session = Session::new(Clients::default().add(address, address, false, 0), true);
         session.record_write(second, 1);

@@ -11,6 +11,7 @@ use crate::config::Config;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::server::blocked::BlockReason;
+use crate::server::dispatch::RequestOutcome;
 use crate::server::session::Session;
 
 /// The context that gives a command access to its connection and the node.
@@ -102,9 +103,11 @@ impl<'c> SessionContext<'c> {
         self.reply_later(outcome, |reply, ()| reply.put(Reply::OK));
     }
 
-    /// Returns whether the connection should be closed, along with the event that the client is blocked on,
-    /// if any.
-    pub(crate) fn finish(self) -> (bool, Option<BlockReason>) {
-        (self.close, self.blocked_on)
+    /// Returns what the connection must do after the handler has succeeded.
+    pub(in crate::server) fn finish(self) -> RequestOutcome {
+        if self.close {
+            return RequestOutcome::Close;
+        }
+        self.blocked_on.map_or(RequestOutcome::Done, RequestOutcome::Blocked)
     }
 }

@@ -210,7 +210,8 @@ fn route(context: &SessionContext<'_>, transaction: &Transaction, watch: &Watch)
     let (mut whole, mut common) = (false, None);
     for (found, request) in &transaction.queue {
         let args = request.args();
-        match route::route(found.spec, &args, context.config, &context.node.view, context.session.flags)? {
+        let flags = context.session.routing_flags();
+        match route::route(found.spec, &args, context.config, &context.node.view, flags)? {
             Route::NoKeys => {}
             Route::All | Route::OneByOne => whole = true,
             Route::Slot(slot) if found.spec.has(flag::CHANNEL_KEYS) && !context.config.cluster_enabled => {

@@ -64,14 +64,17 @@ impl Connection {
         if let Some(forwarded) = forwarded {
             self.forward(*forwarded, own).await?;
             // The wait may have been long, so check the lease.
-            if barriers.is_empty() {
-                barriers
-                    .extend(promotions.and_then(|promotions| barrier::lease_barrier(&self.node, promotions)));
+            if barriers.is_empty()
+                && let Some(promotions) = promotions
+            {
+                barriers.extend(barrier::lease_barrier(&self.node, promotions));
             }
         }
+
         self.wait_for_barriers(barriers).await?;
         let barrier = poll_fn(|cx| self.poll_sent(cx)).await?;
         self.wait_for_barriers(barrier).await?;
+
         let Some(blocked_on) = blocked_on else { return Ok(()) };
         let waits = matches!(
             blocked_on,
@@ -147,7 +150,9 @@ impl Connection {
         let answered = self.drive_until(answered).await?;
         self.output.extend_from_slice(&answered.replies);
         self.session.forwarded_together_max = answered.requests_max;
-        answered.wrote.into_iter().for_each(|(owner, token)| self.session.written.record(owner, token));
+        for (owner, token) in answered.wrote {
+            self.session.written.record(owner, token);
+        }
         Ok(())
     }
 
@@ -168,7 +173,9 @@ impl Connection {
         if done.watch.is_some() {
             self.session.watch.remote = done.watch;
         }
-        done.wrote.into_iter().for_each(|(owner, token)| self.session.written.record(owner, token));
+        if let Some((owner, token)) = done.wrote {
+            self.session.written.record(owner, token);
+        }
         Ok(())
     }
 
@@ -280,7 +287,8 @@ impl Connection {
                 // Push the request back onto the input so it reruns with all the locks it needs.
                 let mut input = wait.request();
                 input.append(&mut self.input);
-                (self.input, self.needed) = (input, 0);
+                self.input = input;
+                self.needed = 0;
             }
             None if with_error => self.reply(b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"),
             None => {

@@ -18,13 +18,15 @@ impl Connection {
         let _turn = node.scripts.turn.lock().await;
         // Batches that started before the script was flagged as slow do not wait for it.
         node.workers.barrier().await;
+
         let stand_in = Session::new(Arc::clone(&self.session.client), false);
-        let (mut session, mut input) =
-            (std::mem::replace(&mut self.session, stand_in), std::mem::take(&mut self.input));
+        let mut session = std::mem::replace(&mut self.session, stand_in);
+        let mut input = std::mem::take(&mut self.input);
         session.slow_script = Some(slow);
         let node_there = Arc::clone(&node);
         let ran = task::spawn_blocking(move || {
-            let (mut batch, mut scratch) = (RequestBatch::new(&node_there, time::now_ms()), Scratch::new());
+            let mut batch = RequestBatch::new(&node_there, time::now_ms());
+            let mut scratch = Scratch::new();
             batch.is_held_back = false;
             let (bytes, blocked_on) = match batch.run_next(&input, &mut session, &mut scratch) {
                 DispatchResult::Ran { bytes } => (bytes, None),
@@ -38,8 +40,10 @@ impl Connection {
             let outcome = batch.end(&mut session);
             (session, input, Suspension { outcome, own: scratch.output, blocked_on, yields: false })
         });
-        let mut suspend;
-        (self.session, self.input, suspend) = ran.await.map_err(|_| CloseReason::Gone)?;
+
+        let (session, input, mut suspend) = ran.await.map_err(|_| CloseReason::Gone)?;
+        self.session = session;
+        self.input = input;
         self.hold_until_sent(suspend.outcome.unsent);
         if suspend.outcome.forwarded.is_none() {
             self.output.append(&mut suspend.own);

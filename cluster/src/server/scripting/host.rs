@@ -148,7 +148,8 @@ impl ScriptHost<'_, '_, '_> {
         let route = match self.slot.zip(is_in_slot) {
             Some((slot, true)) => return Ok(Route::Slot(slot)),
             Some((_, false)) => return Err(OTHER_SLOT),
-            None => route::route(spec, args, config, &node.view, session.flags).map_err(non_local_error)?,
+            None => route::route(spec, args, config, &node.view, session.routing_flags())
+                .map_err(non_local_error)?,
         };
         match route {
             Route::Slot(slot) if config.cluster_enabled => self.slot = Some(slot),

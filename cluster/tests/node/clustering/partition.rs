@@ -1,6 +1,8 @@
 //! Tests a real network partition between machines. The minority side stops serving requests while the
 //! majority side continues. No write that either side acknowledged at QUORUM is lost.
 
+mod consistency;
+
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::machines::{MultiHostCluster, RemoteServer, run_isolated};

@@ -68,8 +68,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     session.no_touch = false;
     session.stop_tracking();
     session.select(Database::FIRST);
-    session.asked_consistency = None;
-    session.consistency = context.config.consistency;
+    session.set_consistency(None);
     let client = &session.client;
     for state in [&client.no_evict, &client.no_touch, &client.readonly] {
         state.store(false, Ordering::Relaxed);

@@ -152,8 +152,14 @@ fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     if level != Consistency::One && context.node.log.store().is_none() {
         bail!("ERR persistence is disabled: appendonly must be yes");
     }
-    context.session.asked_consistency = Some(level);
-    context.session.consistency = level;
+    // EXEC has a single reply, so it waits for the strictest level in the transaction.
+    if context.in_transaction() && level > context.session.consistency {
+        if context.session.routing_flags().readonly && context.node.replication.is_replica() {
+            bail!("ERR the consistency level cannot be raised in a transaction on a replica");
+        }
+        context.session.consistency = level;
+    }
+    context.session.set_consistency(Some(level));
     reply.finish(Reply::OK)
 }
 

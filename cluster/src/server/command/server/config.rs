@@ -48,6 +48,7 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         .map(|index| (text(args.at(index)).to_lowercase(), text(args.at(index + 1))))
         .collect();
     context.node.update_settings(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
+    context.session.ends_batch = true;
     if pairs.iter().any(|(name, _)| name == "requirepass") {
         users::apply_requirepass(context);
     }
