@@ -157,10 +157,10 @@ fn uncalculated_cells_are_neither_filtered_out_nor_sorted() {
         apply(&mut fixture.document, &values, &mut fixture.user, command).map(drop)
     };
 
-    let sort = |col: usize| json!({"do": "table", "what": "sort", "range": "B2", "by": [{"col": col}]});
-    assert_eq!(run(sort(1)), Err(CommandRejection::Uncalculated));
+    let sort = json!({"do": "sort", "range": "B2", "by": [{"column": "Price"}]});
+    assert_eq!(run(sort), Err(CommandRejection::Uncalculated));
 
     let condition = json!({"greater": "2"});
-    run(json!({"do": "table", "what": "condition", "col": 1, "condition": condition})).unwrap();
+    run(json!({"do": "filter_column", "col": 1, "condition": condition})).unwrap();
     assert_eq!(fixture.row_numbers(), [1, 2, 3, 5, 6, 7, 8]);
 }
