@@ -14,6 +14,7 @@ use shared::error_code::ErrorCode;
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
 use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot, watch};
+use tracing::Instrument;
 
 use super::calls::Problem;
 use super::content::ReplicaContent;
@@ -25,6 +26,7 @@ use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
+use crate::runtime::log::replica_span;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
 use crate::store::export::{ReplicaUse, WorkbookState};
@@ -158,14 +160,16 @@ impl Registry {
                 let (sender, inbox) = mpsc::channel(SHEET_INBOX_MESSAGES_MAX);
                 let (changed, changes) = watch::channel(());
                 let (registry, id) = (self.clone(), id.clone());
-                spawn(async move {
+                let span = replica_span(&id);
+                let running = async move {
                     // The check holds the map's lock, so nobody can get a handle to a replica that is
                     // closing.
                     let is_unused = |_: &_, replica: &ReplicaHandle| replica.inbox.strong_count() == 1;
                     let retire = || registry.replicas.remove_if(&id, is_unused).is_some();
                     task::run(&registry.service, &id, options, inbox, changed, retire).await;
                     registry.replicas.remove_if(&id, |_, replica| replica.inbox.is_closed());
-                });
+                };
+                spawn(running.instrument(span));
                 Ok(entry.insert(ReplicaHandle { inbox: sender, changes }).clone())
             }
         }

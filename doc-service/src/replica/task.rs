@@ -92,7 +92,7 @@ pub(super) async fn run(
         }
     };
     let Err(reason) = served.await else { return };
-    tracing::info!(document = %id, %reason, "closed a replica");
+    tracing::info!(%reason, "closed a replica");
     inbox.close();
     while let Some(message) = inbox.recv().await {
         match message {
@@ -420,7 +420,7 @@ impl Actor {
             | CloseReason::DocumentFull(_) => return Err(reason),
             other => return Err(CloseReason::Unavailable(other.error_code(), other.to_string())),
         }
-        tracing::info!(document = %self.id, %reason, "a replica was disconnected from its room");
+        tracing::info!(%reason, "a replica was disconnected from its room");
         self.close_api_clients(&reason);
         self.outgoing.clear();
         self.is_current = false;
@@ -479,7 +479,7 @@ impl Drop for Actor {
     fn drop(&mut self) {
         self.close(&CloseReason::reloading());
         if self.content.sheet().is_some_and(|session| !session.is_saved()) {
-            tracing::warn!(document = %self.id, "closed a replica with unsaved edits");
+            tracing::warn!("closed a replica with unsaved edits");
         }
     }
 }

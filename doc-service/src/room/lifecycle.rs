@@ -26,7 +26,7 @@ pub async fn run(
         Ok(mut actor) => actor.serve(&mut inbox).await,
         Err(end) => end,
     };
-    tracing::info!(document = %id, ?end, "closed a document");
+    tracing::info!(?end, "closed a document");
     if matches!(end, RoomExit::Closed(CloseReason::ClusterUnavailable(_) | CloseReason::Unavailable(..))) {
         context.metrics.away_total.inc();
     }

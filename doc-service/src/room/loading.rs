@@ -66,7 +66,7 @@ impl Actor {
                 Room::new(merge(&context, &id, options, weight, weighed.content).await?, size, metrics, now)
             }
         };
-        tracing::info!(document = %id, weight, %position, "opened a document");
+        tracing::info!(weight, %position, "opened a document");
         let now = Instant::now();
         Ok(Actor {
             id,

@@ -5,6 +5,7 @@ use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::Instant;
 use tokio::sync::mpsc;
+use tracing::Instrument;
 
 use super::Context;
 use super::actor::{Actor, RoomExit};
@@ -147,7 +148,7 @@ impl Actor {
             is_last,
             room,
         };
-        let job = task::spawn(async move { (job.run().await, job) });
+        let job = task::spawn(async move { (job.run().await, job) }.in_current_span());
         self.saving.running = Some(RunningSave { job, asks, captured: Size::default() });
         Ok(())
     }
@@ -238,7 +239,7 @@ impl Actor {
         let metrics = &self.context.metrics;
         match saved {
             SaveOutcome::Written(state) => {
-                tracing::debug!(document = %self.id, position = %self.position, ?state, "saved a document");
+                tracing::debug!(position = %self.position, ?state, "saved a document");
                 metrics.snapshots_total.inc();
                 if let Some(state) = state {
                     metrics.states_total.inc();
@@ -252,17 +253,13 @@ impl Actor {
             SaveOutcome::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             SaveOutcome::Created => return Err(RoomExit::Closed(CloseReason::reloading())),
             SaveOutcome::Damaged(why) => {
-                tracing::error!(document = %self.id, why, "failed to take a snapshot");
+                tracing::error!(why, "failed to take a snapshot");
                 metrics.snapshot_failures_total.inc();
                 self.saving.ticker.record_failure(now);
                 out.broken = true;
             }
             SaveOutcome::Failed(why) => {
-                tracing::warn!(
-                    document = %self.id,
-                    why,
-                    "failed to write a snapshot; all edits are still in the log"
-                );
+                tracing::warn!(why, "failed to write a snapshot; all edits are still in the log");
                 metrics.snapshot_failures_total.inc();
                 self.saving.ticker.record_failure(now);
             }

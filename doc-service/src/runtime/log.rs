@@ -1,4 +1,4 @@
-//! Logging to standard error.
+//! Logging to standard error, and the spans that name the document of each line.
 
 use std::fmt::Display;
 use std::io::{IsTerminal, stderr};
@@ -6,6 +6,8 @@ use std::io::{IsTerminal, stderr};
 use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{STRANGER_LOG_LINE_BYTES_MAX, STRANGER_LOG_LINES_MAX};
+use shared::names::DocumentId;
+use tracing::{Span, field};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
@@ -48,6 +50,30 @@ pub fn start(rules: &str, format: LogFormat) -> Result<(), SettingsError> {
         LogFormat::Json => subscriber.json().flatten_event(true).with_span_list(false).try_init(),
     };
     started.map_err(|why| bad(why.to_string()))
+}
+
+// The spans below outlive the request that starts them, so they have no parent. Their level is `error`, so that
+// they add context to every line that is logged.
+
+/// Creates the span of a document's room.
+pub fn room_span(document: &DocumentId) -> Span {
+    tracing::error_span!(parent: None, "room", %document)
+}
+
+/// Creates the span of a document's replica.
+pub fn replica_span(document: &DocumentId) -> Span {
+    tracing::error_span!(parent: None, "replica", %document)
+}
+
+/// Creates the span of a WebSocket, or of one document on a Hocuspocus socket. The document is added by
+/// [`record_socket_document`], once it is known.
+pub fn socket_span() -> Span {
+    tracing::error_span!(parent: None, "socket", document = field::Empty)
+}
+
+/// Adds the document to the current [`socket_span`], if there is one.
+pub fn record_socket_document(document: &DocumentId) {
+    Span::current().record("document", field::display(document));
 }
 
 /// Logs events that unauthenticated clients can trigger. The number and length of lines are limited, so that

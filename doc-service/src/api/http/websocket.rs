@@ -16,6 +16,7 @@ use axum::response::{IntoResponse, Response};
 use rustidocs_runtime::task;
 use serde::Deserialize;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;
+use tracing::Instrument;
 
 use super::caller::{PROTOCOL, bearer_token};
 use super::documents::DocumentPath;
@@ -25,6 +26,7 @@ use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::{self, ProtocolExtensions, authorize};
+use crate::runtime::log::{record_socket_document, socket_span};
 use crate::service::Service;
 
 /// Size of the read buffer, in bytes. Every connection has one, and tungstenite zeroes it before each read.
@@ -78,14 +80,15 @@ pub async fn upgrade(
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, &service, error).await,
         };
-        let wishes = ProtocolExtensions {
+        record_socket_document(&id);
+        let extensions = ProtocolExtensions {
             saved: query.saved == Switch::On,
             access: query.access == Switch::On,
             echo: query.echo == Switch::On,
             pulse: query.pulse,
         };
         match Box::pin(authorize(&service, &incoming, token.or(query.token).as_deref(), id)).await {
-            Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,
+            Ok(authorization) => socket::serve(socket, &incoming, service, authorization, extensions).await,
             Err(reason) => socket::reject(socket, &service, &reason).await,
         }
     }))
@@ -162,14 +165,15 @@ pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
     // Axum spawns the socket's task itself.
     let machine = task::MachineHandle::current();
     let serve = move |socket| {
-        machine.run(async move {
+        let serving = async move {
             incoming.begin_websocket();
             tokio::select! {
                 biased;
                 () = serve(socket, Arc::clone(&incoming)) => {}
                 () = incoming.evicted() => {}
             }
-        })
+        };
+        machine.run(serving.instrument(socket_span()))
     };
     upgrade
         .protocols([PROTOCOL])

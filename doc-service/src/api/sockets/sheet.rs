@@ -71,7 +71,7 @@ pub async fn serve(
     viewer.leave(permit).await;
     metrics.clients.dec();
     if let Some(reason) = reason {
-        tracing::info!(document = %id, code = reason.code(), %reason, "disconnected a spreadsheet client");
+        tracing::info!(code = reason.code(), %reason, "disconnected a spreadsheet client");
         close_gracefully(sink, stream, came_at, &reason).await;
     }
 }

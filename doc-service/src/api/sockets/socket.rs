@@ -74,25 +74,25 @@ pub async fn serve(
     incoming: &InboundLimiter,
     service: Arc<Service>,
     authorization: Authorization,
-    wishes: ProtocolExtensions,
+    extensions: ProtocolExtensions,
 ) {
     let came_at = Instant::now();
     let (mut sink, mut stream) = socket.split();
-    let changes = wishes.access.then(|| authorization.changes());
+    let changes = extensions.access.then(|| authorization.changes());
     // Sent without waiting for the document, which may be large.
-    if wishes.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
+    if extensions.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
         return;
     }
 
-    let extras = if wishes.echo { Extras::Echo } else { Extras::None };
+    let extras = if extensions.echo { Extras::Echo } else { Extras::None };
     let outbox = Outbox::with_extras(extras, incoming.bytes_received());
     let id = authorization.document();
     let permit = match service.auth.quotas.acquire(authorization.claims(), None) {
         Ok(permit) => permit,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
-    let joined = Box::pin(service.directory.join(id, outbox.clone(), wishes.saved));
-    let joined = wishes.pulse.run_with_heartbeats(&mut sink, pin!(joined)).await;
+    let joined = Box::pin(service.directory.join(id, outbox.clone(), extensions.saved));
+    let joined = extensions.pulse.run_with_heartbeats(&mut sink, pin!(joined)).await;
     let member = match joined {
         Ok(member) => member,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
@@ -104,7 +104,7 @@ pub async fn serve(
     // Reads and writes concurrently. There is no close reason if the client left.
     let reason = tokio::select! {
         biased;
-        reason = write(&service, incoming, &authorization, &outbox, &mut sink, wishes.pulse) => reason,
+        reason = write(&service, incoming, &authorization, &outbox, &mut sink, extensions.pulse) => reason,
         () = finish_writes(incoming) => None,
         denied = authorization.wait_revoked() => Some(denied.into()),
         never = notify_access_changes(&outbox, &authorization, changes) => match never {},
@@ -118,10 +118,10 @@ pub async fn serve(
     match reason {
         Some(reason) => {
             record_close(&service.metrics, &reason);
-            tracing::info!(document = %id, code = reason.code(), %reason, "disconnected a client");
+            tracing::info!(code = reason.code(), %reason, "disconnected a client");
             close_gracefully(sink, stream, came_at, &reason).await;
         }
-        None => tracing::debug!(document = %id, "client disconnected"),
+        None => tracing::debug!("client disconnected"),
     }
 }
 

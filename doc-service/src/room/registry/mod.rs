@@ -18,11 +18,13 @@ use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{ROOM_INBOX_MESSAGES_MAX, ROOMS_MAX};
 use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot};
+use tracing::Instrument;
 
 use crate::auth::quota::QuotaPermit;
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::save::load::EncodedDocument;
 use crate::room::{self, Context, ParticipantId, RoomMessage, RoomQuery, RoomRequest};
+use crate::runtime::log::room_span;
 use crate::runtime::outbox::{CloseReason, Outbox};
 
 /// Timeout for opening a document for a waiting client.
@@ -216,7 +218,8 @@ impl RoomRegistry {
                     let (directory, id, room) = (self.clone(), id.clone(), room.clone());
                     move || directory.unregister(&id, &room)
                 };
-                task::spawn(room::run(self.context.clone(), id.clone(), inbox, forget));
+                let running = room::run(self.context.clone(), id.clone(), inbox, forget);
+                task::spawn(running.instrument(room_span(id)));
                 Ok(room)
             }
         }

@@ -7,7 +7,7 @@ use std::path::Path;
 use rustidocs_runtime::fs::read_to_string;
 use rustidocs_runtime::testing::{BlockingConnection, Process, Service, TestDir, binary, ports, wait};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::http::request;
 use crate::support::ws::Ws;
@@ -78,16 +78,29 @@ async fn failed_node_restarts_once_disk_space_is_freed() {
     wait::until("the service is healthy again", || request(&service, "GET", "/healthz", None).status == 200);
 }
 
-#[test]
-fn service_and_its_node_log_json() {
+#[tokio::test]
+async fn service_and_its_node_log_json() {
     let folder = TestDir::new("alone");
-    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &["--log-format", "json"]);
+    let options = ["--log-format", "json", "--log", "info,doc_service=debug"];
+    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &options);
+    let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
+    ana.type_text("one").await;
+    let (client, clock) = ana.own_clock();
+    ana.wait_saved(client, clock).await;
+    drop(ana);
+    wait::until("the client has left", || service.process().unwrap().log().contains("client disconnected"));
+
     let (_, log) = service.stop();
     let events: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
     assert!(events.iter().all(|event| event["message"].is_string() && event["level"].is_string()), "{log}");
     // Only the service names the module that logged an event.
     assert!(events.iter().any(|event| event["target"].is_string()), "{log}");
     assert!(events.iter().any(|event| event["target"].is_null()), "{log}");
+
+    for (message, span) in [("opened a document", "room"), ("client disconnected", "socket")] {
+        let event = events.iter().find(|event| event["message"] == message).expect(message);
+        assert_eq!(event["span"], json!({ "name": span, "document": "notes" }));
+    }
 }
 
 #[test]

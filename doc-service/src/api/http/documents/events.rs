@@ -32,6 +32,7 @@ use crate::replica::calls::revision;
 use crate::replica::calls::{CommandEnvelope, Problem};
 use crate::replica::events::EventFollower;
 use crate::replica::events::event::event_revision;
+use crate::runtime::log::record_socket_document;
 use crate::runtime::outbox::CloseReason;
 use crate::runtime::rate::RateLimiter;
 
@@ -93,6 +94,7 @@ pub async fn follow(
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
+        record_socket_document(&id);
         match authorize(replicas.service(), &incoming, token.as_deref(), id).await {
             Ok(authorization) => serve(socket, &incoming, &replicas, &authorization, base).await,
             Err(reason) => socket::reject(socket, replicas.service(), &reason).await,

@@ -19,6 +19,7 @@ use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::sheet;
 use crate::replica::Replicas;
+use crate::runtime::log::record_socket_document;
 
 /// Query parameters.
 #[derive(Debug, Deserialize)]
@@ -58,6 +59,7 @@ pub async fn upgrade(
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
+        record_socket_document(&id);
         let token = bearer_token(&headers).or(query.token.as_deref());
         match sockets::socket::authorize(replicas.service(), &incoming, token, id).await {
             Ok(authorization) => {

@@ -26,6 +26,7 @@ use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
 use crate::room::request::{NOTHING, StatelessMessage};
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit};
+use crate::runtime::log::record_socket_document;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::runtime::rate::RateLimiter;
 use crate::service::Service;
@@ -120,6 +121,9 @@ impl Document {
             let mut joining = Box::pin(async {
                 paused.await;
                 let entered = authorize(service, &self.incoming, &self.key, &token).await;
+                if let Ok(authorization) = &entered {
+                    record_socket_document(authorization.document());
+                }
                 if !entered.as_ref().is_err_and(CloseReason::is_final) {
                     self.checking = None;
                 }

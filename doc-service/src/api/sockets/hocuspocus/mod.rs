@@ -25,12 +25,14 @@ use shared::limits::{
 };
 use shared::protocol::lib0::NUMBER_MAX;
 use tokio::sync::{mpsc, oneshot};
+use tracing::Instrument;
 
 use self::document::{ClientMessage, Document, SocketMessage};
 use super::connection::{ConnectionState, Output, TICK_EVERY};
 use super::incoming::InboundLimiter;
 use super::socket::{close_gracefully, read_error_reason};
 use crate::auth::Permissions;
+use crate::runtime::log::socket_span;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
 use crate::runtime::rate::RateLimiter;
@@ -242,7 +244,7 @@ impl Client {
             ),
             has_expired: false,
         };
-        task::spawn(document.serve(token));
+        task::spawn(document.serve(token).instrument(socket_span()));
         if is_stranger {
             // Wait for the token check, because the data that follows may exceed the byte limit for
             // unauthenticated clients.
