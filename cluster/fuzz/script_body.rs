@@ -44,8 +44,8 @@ pub(crate) fn fuzz_arguments(bytes: &[u8]) -> bool {
     let (mut host, mut out) = (EchoHost(1_000), Vec::new());
     let source = SCRIPTS[usize::from(*first) % SCRIPTS.len()];
     let result = interpreter.compile(source.as_bytes(), &mut host).and_then(|function| {
-        let words: Vec<_> = rest.split(|byte| *byte == b'\n').collect();
-        let (keys, arguments) = (words[..0].iter().copied(), words.iter().copied());
+        let argv: Vec<_> = rest.split(|byte| *byte == b'\n').collect();
+        let (keys, arguments) = (argv[..0].iter().copied(), argv.iter().copied());
         let call = ScriptCall { function, name: "s", keys, arguments, protocol: Protocol::Resp3 };
         interpreter.run(call, &mut host, &mut out).map_err(|failure| failure.text)
     });

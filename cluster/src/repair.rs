@@ -64,11 +64,11 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
 
 /// Returns the keys that a logged write changes, and true if that list is complete.
 fn keys_of(mut effect: &[u8]) -> (Vec<Vec<u8>>, bool) {
-    let (mut keys, mut words) = (Vec::new(), Vec::new());
+    let (mut keys, mut arg_ranges) = (Vec::new(), Vec::new());
     while let Ok(DecodedRequest::Request { consumed }) =
-        decode_with_limits(&RequestLimits::AUTHENTICATED, effect, &mut words)
+        decode_with_limits(&RequestLimits::AUTHENTICATED, effect, &mut arg_ranges)
     {
-        let (args, before) = (Args::new(effect, &words, &[]), keys.len());
+        let (args, before) = (Args::new(effect, &arg_ranges, &[]), keys.len());
         let command = args.get(0).and_then(table::find_logged).filter(|it| it.spec.accepts_arity(args.len()));
         if let Some(command) = command {
             command.spec.keys.for_each_key(&args, &mut |index| keys.push(args.at(index).to_vec()));

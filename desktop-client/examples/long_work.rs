@@ -58,12 +58,12 @@ async fn measure(app: &adw::Application, rows: usize) {
         session.open("measured".parse().expect("an id"), DocumentKind::Sheet, false).expect("a document");
     let gaps = StallMonitor::watch();
     let undo: Rc<Cell<(bool, bool)>> = Rc::default();
-    let told = undo.clone();
+    let reported = undo.clone();
     let replica = SheetReplica::new(handle.client).expect("a replica");
     let init = SheetInit { handle: handle.clone(), replica };
     let page = SheetPage::builder().launch(init).connect_receiver(move |_, output| {
         if let PageOutput::UndoState { can_undo, can_redo } = output {
-            told.set((can_undo, can_redo));
+            reported.set((can_undo, can_redo));
         }
     });
     let window = adw::ApplicationWindow::builder().application(app).default_width(1280).default_height(800);
@@ -123,7 +123,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     page.emit(PageInput::Focus);
     window.set_content(Some(page.widget()));
     let grid = find(page.widget().upcast_ref(), "RustiDocsGrid").expect("the grid");
-    while !grid.tooltip_text().is_some_and(|words| words.contains("first")) {
+    while !grid.tooltip_text().is_some_and(|message| message.contains("first")) {
         glib::timeout_future(Duration::from_millis(1)).await;
     }
     let took = began.elapsed();

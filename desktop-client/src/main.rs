@@ -22,7 +22,7 @@ fn main() -> ExitCode {
     let flags = DesktopArgs::parse();
     if let Some(DesktopCommand::Convert { file, new_file, sheet }) = &flags.task {
         let converted = convert::run(file, new_file, sheet.as_deref());
-        let converted = converted.inspect_err(|words| eprintln!("rustidocs convert: {words}"));
+        let converted = converted.inspect_err(|message| eprintln!("rustidocs convert: {message}"));
         return if converted.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     let authorities = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
@@ -33,8 +33,8 @@ fn main() -> ExitCode {
     };
     let options = match command_line::options(flags.clone(), defaults.clone()) {
         Ok(options) => options,
-        Err(words) => {
-            eprintln!("rustidocs: {words}\n\nFor more information, try '--help'.");
+        Err(message) => {
+            eprintln!("rustidocs: {message}\n\nFor more information, try '--help'.");
             return ExitCode::from(2);
         }
     };

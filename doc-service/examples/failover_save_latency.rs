@@ -62,7 +62,7 @@ fn kill(number: u64) -> f64 {
     // Vary the kill time, because failure detectors run at fixed intervals.
     let kill_at = began + Duration::from_millis(2_000 + 70 * number);
     let (mut due, mut killed, mut writes_again) = (began, false, None::<Instant>);
-    let (tell, told) = mpsc::channel();
+    let (report, reported) = mpsc::channel();
     loop {
         while due <= Instant::now() {
             let update = text.splice(length as usize, 0, "x", now_ms()).unwrap().unwrap();
@@ -74,17 +74,17 @@ fn kill(number: u64) -> f64 {
         if !killed && Instant::now() >= kill_at {
             killed = true;
             cluster.node_mut(0).kill();
-            let (port, key, tell) = (cluster.node(3).port(), document.log_key(), tell.clone());
+            let (port, key, report) = (cluster.node(3).port(), document.log_key(), report.clone());
             thread::spawn(move || {
                 let key = format!("{{{}}}written", tag(&key));
                 let mut wire = BlockingConnection::connect(port);
                 while !wire.call(&["SET", &key, "again"]).is_ok() {
                     thread::sleep(LISTEN);
                 }
-                tell.send(Instant::now()).unwrap();
+                report.send(Instant::now()).unwrap();
             });
         }
-        writes_again = writes_again.or_else(|| told.try_recv().ok());
+        writes_again = writes_again.or_else(|| reported.try_recv().ok());
         if let Some(frame) = socket.read().unwrap_or_else(panic_disconnected)
             && let Message::Saved { vector, .. } = Message::decode(&frame).unwrap()
         {

@@ -132,7 +132,7 @@ pub struct LogFollower {
     core: Arc<Core>,
     id: u64,
     starts: Offsets,
-    told: Generation,
+    announced: Generation,
 }
 
 impl LogFollower {
@@ -141,7 +141,7 @@ impl LogFollower {
         let (id, next) = (list.next_follower, list.first + list.runs.len() as u64);
         list.next_follower += 1;
         list.followers.insert(id, next);
-        LogFollower { core: Arc::clone(core), id, starts: list.ends, told: Generation::NONE }
+        LogFollower { core: Arc::clone(core), id, starts: list.ends, announced: Generation::NONE }
     }
 
     /// The follower's start offset in each range. Earlier data is in the files.
@@ -160,7 +160,7 @@ impl LogFollower {
         // Read the generation before the list, so that the list is guaranteed to contain all of that
         // generation's records.
         let generation = self.core.written.reached();
-        self.told = generation;
+        self.announced = generation;
         let mut list = self.core.followers.list.lock();
         let next = *list.followers.get(&self.id).ok_or(Error::Behind)?;
         let skip = (next - list.first) as usize;
@@ -177,7 +177,7 @@ impl LogFollower {
     ///
     /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub async fn wait_for_runs(&self) -> Result<(), Error> {
-        self.core.written.wait(Generation(self.told.0 + 1), &self.core.poison).await
+        self.core.written.wait(Generation(self.announced.0 + 1), &self.core.poison).await
     }
 }
 

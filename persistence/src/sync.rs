@@ -90,13 +90,13 @@ impl Syncer {
         self.last = Some(now);
         let generation = writer.take(WriteMode::ToJournal)?;
         let (core, mut writer) = (Arc::clone(&self.core), Some(writer));
-        let mut tell = || {
+        let mut report = || {
             if let Some(writer) = writer.take() {
                 core.written.publish(generation);
                 drop(writer);
             }
         };
-        self.sync(generation, true, &mut tell)?;
+        self.sync(generation, true, &mut report)?;
         self.drop_journal_if_requested().map(|()| NextSync::Woken)
     }
 
@@ -128,9 +128,9 @@ impl Syncer {
     }
 
     /// Makes all written data durable. If a caller is waiting (`waited_for`), uses the journal if possible.
-    /// Otherwise syncs the logs, which avoids writing the data twice. Calls `tell` at least once after
+    /// Otherwise syncs the logs, which avoids writing the data twice. Calls `report` at least once after
     /// everything is written, before the fsync.
-    fn sync(&mut self, written: Generation, waited_for: bool, tell: &mut dyn FnMut()) -> Result<(), Error> {
+    fn sync(&mut self, written: Generation, waited_for: bool, report: &mut dyn FnMut()) -> Result<(), Error> {
         // `written` was read before the lists, so they include every file of that generation.
         let mut files: Vec<(usize, UnsyncedFile)> = Vec::new();
         let all_ranges = self.core.all_ranges.lock();
@@ -145,8 +145,8 @@ impl Syncer {
         let logs: Vec<_> =
             files.iter().map(|(range, unsynced)| (*range, Arc::clone(&unsynced.log))).collect();
         let synced = match waited_for && !logs.is_empty() {
-            true => self.commit(&logs, tell),
-            false => self.sync_logs(&logs, tell),
+            true => self.commit(&logs, report),
+            false => self.sync_logs(&logs, report),
         };
         self.core.end_sync();
         synced.inspect_err(|error| self.core.poison(error))?;
@@ -167,7 +167,7 @@ impl Syncer {
 
     /// Uses the journal to make the data written to these logs durable. Syncs the logs directly if the
     /// journal is missing or full.
-    fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
+    fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], report: &mut dyn FnMut()) -> Result<(), Error> {
         if self.journal.is_none() && !self.without_journal {
             match Journal::create(&self.core.layout) {
                 Ok(journal) => self.journal = Some(journal),
@@ -181,15 +181,15 @@ impl Syncer {
             stretches.map(|stretch| stretch.end - stretch.start).sum::<u64>() > JOURNAL_RECORD_BYTES_MAX;
         let Some(journal) = self.journal.as_mut().filter(|_| !much) else {
             // When there is a lot of data, most of it is already on disk or being written back.
-            return self.sync_logs(logs, tell);
+            return self.sync_logs(logs, report);
         };
-        let committed = journal.commit(logs, tell);
+        let committed = journal.commit(logs, report);
         if let Ok(true) = committed {
             return Ok(());
         }
         let others = |log: &Arc<LogFile>| logs.iter().all(|(_, other)| !Arc::ptr_eq(log, other));
         let behind: Vec<_> = journal.unsynced_incremental_files().into_iter().filter(others).collect();
-        self.sync_logs(logs, tell)?;
+        self.sync_logs(logs, report)?;
         self.sync_all(&behind)?;
         // Nothing depends on the journal now, regardless of its state.
         let begun = committed.and_then(|_| self.journal.as_mut().map_or(Ok(()), Journal::reset));
@@ -204,10 +204,10 @@ impl Syncer {
         Ok(())
     }
 
-    fn sync_logs(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
+    fn sync_logs(&mut self, logs: &[(usize, Arc<LogFile>)], report: &mut dyn FnMut()) -> Result<(), Error> {
         let logs: Vec<_> = logs.iter().map(|(_, log)| Arc::clone(log)).collect();
         logs.iter().try_for_each(|log| log.flush())?;
-        tell();
+        report();
         self.sync_all(&logs)
     }
 
@@ -219,8 +219,8 @@ impl Syncer {
         if self.threads.is_none() {
             let started = SyncThreads::start();
             // Without threads, sync the files sequentially.
-            let told = started.inspect_err(|error| tracing::warn!(%error, "cannot start fsync threads"));
-            self.threads = told.ok();
+            let reported = started.inspect_err(|error| tracing::warn!(%error, "cannot start fsync threads"));
+            self.threads = reported.ok();
         }
         match &self.threads {
             Some(threads) => threads.sync(logs.iter().cloned()),

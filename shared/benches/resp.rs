@@ -31,10 +31,10 @@ fn main() {
 fn node_decoding() {
     let mut set = Vec::new();
     write::request(&mut set, &[b"SET", KEY, VALUE]);
-    let mut words = Vec::new();
+    let mut text = Vec::new();
     compare(
         "decode a SET",
-        time_ns(|| request::decode(black_box(&set), &mut words).unwrap()),
+        time_ns(|| request::decode(black_box(&set), &mut text).unwrap()),
         time_ns(|| decode_range(black_box(&set)).unwrap()),
     );
 }

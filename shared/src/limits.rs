@@ -82,7 +82,7 @@ pub const INTEREST_CHANGES_MAX: usize = 256;
 
 /// Maximum time a SUBSCRIBE confirmation waits for all peers to acknowledge it, in milliseconds. A peer that
 /// has not replied by then receives the full set again over another link.
-pub const INTEREST_HEARD_MS_MAX: u64 = 500;
+pub const INTEREST_ACK_MS_MAX: u64 = 500;
 
 /// How long peers keep forwarding messages after the last subscriber leaves, in milliseconds. A client that
 /// resubscribes within this period does not have to wait.

@@ -45,9 +45,9 @@ pub(crate) fn cargo_command(arguments: &str) -> Command {
 
 /// Creates a command from a program and its arguments, separated by spaces.
 pub(crate) fn command(line: &str) -> Command {
-    let mut words = line.split(' ');
-    let mut command = Command::new(words.next().unwrap_or_default());
-    command.args(words);
+    let mut arguments = line.split(' ');
+    let mut command = Command::new(arguments.next().unwrap_or_default());
+    command.args(arguments);
     command
 }
 

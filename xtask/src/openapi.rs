@@ -50,7 +50,9 @@ pub(crate) fn test_peers() -> TaskResult {
     command("python3 -m venv").arg(&python).run()?;
     build::test_binaries()?;
     let server = profile_dir("debug").join("rustidocs-server");
-    let run = |words: &[&str]| Command::new(python.join("bin/python")).args(words).current_dir(&peers).run();
+    let run = |arguments: &[&str]| {
+        Command::new(python.join("bin/python")).args(arguments).current_dir(&peers).run()
+    };
     run(&["-m", "pip", "install", "-qr", "requirements.txt"])?;
     run(&["run.py", &server.to_string_lossy()])
 }

@@ -23,9 +23,9 @@ const META_SEEDS: &str = "2";
 /// Default duration of the real-process test, in minutes.
 const PROCESS_MINUTES: u64 = 2;
 /// How long a replica stays down under load in the real-process test, in seconds.
-const PROCESS_AWAY_SECONDS: &str = "60";
+const PROCESS_DOWNTIME_SECONDS: &str = "60";
 /// Number of failed seeds whose results are printed.
-const TOLD_MAX: usize = 5;
+const REPORTED_FAILURES_MAX: usize = 5;
 
 /// Runs the simulation for `cargo xtask test`. It uses the `count` seeds that follow the seed of the test
 /// run, and runs some of them twice.
@@ -37,18 +37,18 @@ pub(crate) fn test(count: u64, seed: u64) -> TaskResult {
 
 /// Builds the simulation and runs seeds. Accepts `[meta] [--seeds N] [--from S]` plus the `sim run`
 /// arguments.
-pub(crate) fn sim(words: &[String]) -> TaskResult {
+pub(crate) fn sim(arguments: &[String]) -> TaskResult {
     let mut seeds = SEEDS;
     let mut from = None;
-    let (command, words) = match words.split_first() {
+    let (command, arguments) = match arguments.split_first() {
         Some((first, others)) if first == "meta" => ("meta", others),
         Some((first, others)) if first == "processes" => return run_process_test(others),
         Some((first, others)) if first == "plants" => return run_injected_bugs(others),
-        _ => ("run", words),
+        _ => ("run", arguments),
     };
-    let (mut rest, mut words) = (vec![command.to_owned()], words.iter());
-    while let Some(word) = words.next() {
-        let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
+    let (mut rest, mut arguments) = (vec![command.to_owned()], arguments.iter());
+    while let Some(word) = arguments.next() {
+        let value = arguments.next().ok_or_else(|| format!("{word} requires a value"))?;
         let number =
             || value.parse::<u64>().map_err(|_| format!("{word} requires a number, but got '{value}'"));
         match word.as_str() {
@@ -74,13 +74,13 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
 
 /// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
 /// [--seed N]`.
-fn run_process_test(words: &[String]) -> TaskResult {
+fn run_process_test(arguments: &[String]) -> TaskResult {
     let mut cargo = cargo_command("test --locked --test service processes::");
     cargo.args(["--", "--nocapture", "--test-threads=1"]).current_dir(root());
     cargo.env("RUSTIDOCS_SECONDS", (PROCESS_MINUTES * 60).to_string());
-    cargo.env("RUSTIDOCS_AWAY_SECONDS", PROCESS_AWAY_SECONDS);
+    cargo.env("RUSTIDOCS_DOWNTIME_SECONDS", PROCESS_DOWNTIME_SECONDS);
     let mut seed = None;
-    for pair in words.chunks(2) {
+    for pair in arguments.chunks(2) {
         let [word, value] = pair else { return Err(format!("{} requires a value", pair[0])) };
         let number: u64 =
             value.parse().map_err(|_| format!("{word} requires a number, but got '{value}'"))?;
@@ -127,12 +127,12 @@ fn build() -> Result<PathBuf, String> {
 }
 
 /// Runs the simulation for each seed, one per CPU core at a time, and returns the seeds that failed.
-/// `tell` is called for the first few failures.
+/// `report` is called for the first few failures.
 fn run_each(
     program: &Path,
     seeds: Range<u64>,
     rest: &[String],
-    tell: impl Fn(&Path, u64, &[String], &Output) + Sync,
+    report: impl Fn(&Path, u64, &[String], &Output) + Sync,
 ) -> Result<Vec<u64>, String> {
     let (seeds, bad) = (Mutex::new(seeds), Mutex::new(Vec::new()));
     let runner = || -> TaskResult {
@@ -141,8 +141,8 @@ fn run_each(
             if !output.status.success() {
                 let mut bad = lock(&bad);
                 bad.push(seed);
-                if bad.len() <= TOLD_MAX {
-                    tell(program, seed, rest, &output);
+                if bad.len() <= REPORTED_FAILURES_MAX {
+                    report(program, seed, rest, &output);
                 }
             }
         }

@@ -17,15 +17,15 @@ use crate::{frames, header, heap, sandbox};
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
 /// An invocation of a script or function.
-pub struct ScriptCall<'c, Words> {
+pub struct ScriptCall<'c, Strings> {
     /// The compiled code.
     pub function: Function,
     /// The script's SHA-1 or the function's name, for error messages.
     pub name: &'c str,
     /// The key arguments.
-    pub keys: Words,
+    pub keys: Strings,
     /// The non-key arguments.
-    pub arguments: Words,
+    pub arguments: Strings,
     /// The client's protocol.
     pub protocol: Protocol,
 }
@@ -140,9 +140,9 @@ impl Interpreter {
     ///
     /// Fails if the script raises or returns an error, or is aborted by the host. In that case, `out` is left
     /// unchanged.
-    pub fn run<'w, Words: ExactSizeIterator<Item = &'w [u8]>>(
+    pub fn run<'w, Strings: ExactSizeIterator<Item = &'w [u8]>>(
         &mut self,
-        call: ScriptCall<'_, Words>,
+        call: ScriptCall<'_, Strings>,
         host: &mut dyn ScriptHost,
         out: &mut Vec<u8>,
     ) -> Result<(), ScriptError> {
@@ -214,10 +214,10 @@ impl Interpreter {
 
 fn string_array<'w>(
     state: &mut State,
-    words: impl ExactSizeIterator<Item = &'w [u8]>,
+    strings: impl ExactSizeIterator<Item = &'w [u8]>,
 ) -> values::Result<Val> {
-    let table = state.table(words.len());
-    for (index, word) in words.enumerate() {
+    let table = state.table(strings.len());
+    for (index, word) in strings.enumerate() {
         heap::check_capacity(state, word.len())?;
         let word = state.string(word);
         state.set(table, number(index + 1), word)?;

@@ -26,7 +26,7 @@ pub struct ScriptCommand {
     /// The command as a RESP array.
     pub request: Vec<u8>,
     /// Argument ranges within `request`. Never empty.
-    pub words: Vec<Range<usize>>,
+    pub arg_ranges: Vec<Range<usize>>,
 }
 
 /// A script's interface to the server.

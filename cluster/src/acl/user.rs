@@ -59,15 +59,15 @@ impl AclUser {
     /// # Errors
     ///
     /// Fails if the name or a rule is invalid, or if the rules are too long.
-    pub fn with_rules(mut self, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<AclUser, RuleError> {
+    pub fn with_rules(mut self, rules: &[&[u8]], grammar: RuleContext<'_>) -> Result<AclUser, RuleError> {
         if self.name.is_empty() || !is_word(&self.name) {
             return Err(RuleError::Name);
         }
-        if words.iter().map(|word| word.len() + 1).sum::<usize>() > USER_BYTES_MAX {
+        if rules.iter().map(|word| word.len() + 1).sum::<usize>() > USER_BYTES_MAX {
             return Err(RuleError::TooLong(USER_BYTES_MAX));
         }
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
-        let mut rest = words;
+        let mut rest = rules;
         while let Some(first) = rest.first() {
             let last = if first.starts_with(b"(") {
                 rest.iter().position(|word| word.ends_with(b")"))
@@ -177,16 +177,16 @@ impl AclUser {
     /// Returns the user's line for `ACL LIST` and ACL files.
     pub fn to_acl_line(&self) -> Vec<u8> {
         let state = if self.is_on { &b"on"[..] } else { b"off" };
-        let mut words = vec![b"user".to_vec(), self.name.clone(), state.to_vec()];
+        let mut rules = vec![b"user".to_vec(), self.name.clone(), state.to_vec()];
         match &self.passwords {
-            None => words.push(b"nopass".to_vec()),
-            Some(hashes) => words.extend(hashes.iter().map(|hash| [b"#", &hash[..]].concat())),
+            None => rules.push(b"nopass".to_vec()),
+            Some(hashes) => rules.extend(hashes.iter().map(|hash| [b"#", &hash[..]].concat())),
         }
-        words.extend(self.selectors[0].rules());
-        words.extend(
+        rules.extend(self.selectors[0].rules());
+        rules.extend(
             self.selectors[1..].iter().map(|other| [b"(", &other.rules().join(&b' ')[..], b")"].concat()),
         );
-        words.join(&b' ')
+        rules.join(&b' ')
     }
 }
 

@@ -69,8 +69,8 @@ impl Users {
             table = acl_file::read(&config.dir.join(file), users.rule_context(config))?;
         }
         for directive in &settings.users {
-            let words: Vec<_> = directive.words.iter().map(String::as_bytes).collect();
-            let added = acl_file::add_user(&mut table, &words, users.rule_context(config));
+            let values: Vec<_> = directive.values.iter().map(String::as_bytes).collect();
+            let added = acl_file::add_user(&mut table, &values, users.rule_context(config));
             added.map_err(|why| format!("{}: {why}", directive.location))?;
         }
         users.configure(table);

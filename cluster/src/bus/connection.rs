@@ -85,17 +85,17 @@ pub(super) async fn serve(
         tracing::debug!(%error, "no TCP_NODELAY");
     }
     let (reader, writer) = stream.split();
-    let mut was_heard = false;
+    let mut has_received = false;
     let ended = tokio::select! {
         biased;
         ended = write(bus, link, writer) => ended,
-        ended = read(bus, link, (reader, buffer), local, remote, &mut was_heard) => ended,
+        ended = read(bus, link, (reader, buffer), local, remote, &mut has_received) => ended,
     };
     match ended {
         LinkCloseReason::Packet(error) => tracing::warn!(link = ?link.id, %remote, %error, "link closed"),
         ended => tracing::debug!(link = ?link.id, %remote, %ended, "link closed"),
     }
-    was_heard
+    has_received
 }
 
 async fn read(
@@ -104,7 +104,7 @@ async fn read(
     (mut reader, mut buffer): (ReadHalf<'_>, BytesMut),
     local: IpAddr,
     remote: IpAddr,
-    was_heard: &mut bool,
+    has_received: &mut bool,
 ) -> LinkCloseReason {
     loop {
         loop {
@@ -114,7 +114,7 @@ async fn read(
             }
             match packet::next_gossip_packet(&mut buffer) {
                 Ok(Some(packet)) => {
-                    *was_heard = true;
+                    *has_received = true;
                     bus.handle_packet(link, local, remote, packet);
                 }
                 Ok(None) => break,

@@ -69,7 +69,7 @@ pub enum PacketKind {
     /// An incremental update to the sender's subscription interest set.
     InterestChanges = 17,
     /// Acknowledges an interest update.
-    InterestHeard = 18,
+    InterestAck = 18,
     /// Requests permission to claim a slot.
     ClaimRequest = 19,
     /// Reply to a claim request.
@@ -98,7 +98,7 @@ impl PacketKind {
         PacketKind::Publisher,
         PacketKind::Interest,
         PacketKind::InterestChanges,
-        PacketKind::InterestHeard,
+        PacketKind::InterestAck,
         PacketKind::ClaimRequest,
         PacketKind::ClaimAnswer,
         PacketKind::Stopping,
@@ -124,7 +124,7 @@ impl PacketKind {
             PacketKind::Publisher => "publisher",
             PacketKind::Interest => "interest",
             PacketKind::InterestChanges => "interest-changes",
-            PacketKind::InterestHeard => "interest-heard",
+            PacketKind::InterestAck => "interest-heard",
             PacketKind::ClaimRequest => "claim-ask",
             PacketKind::ClaimAnswer => "claim-answer",
             PacketKind::Stopping => "stopping",

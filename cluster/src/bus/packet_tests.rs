@@ -246,8 +246,8 @@ fn rejects_malicious_headers_without_waiting_for_body() {
     assert_eq!(with(8, &[0xFF; 4]), PacketError::Length(u32::MAX));
     assert_eq!(with(8, &[0, 0, 0, 3]), PacketError::Length(3));
     // Only published messages can be this large, and they are never sent over gossip links.
-    let told = GOSSIP_PACKET_BYTES_MAX as u32 + 1;
-    assert_eq!(with(8, &told.to_be_bytes()), PacketError::Length(told));
+    let reported = GOSSIP_PACKET_BYTES_MAX as u32 + 1;
+    assert_eq!(with(8, &reported.to_be_bytes()), PacketError::Length(reported));
 }
 
 #[test]

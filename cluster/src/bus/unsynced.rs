@@ -137,8 +137,8 @@ mod tests {
     fn replies_for_migrating_slot_wait_until_migration_state_is_durable() {
         let (source, target, slot) = start_migration();
         source.bus().unsynced.simulate_durability(false);
-        let mut sent_away = source.connect();
-        assert!(sent_away.try_call(&["GET", "{k}none"]).is_none(), "closed without ASK");
+        let mut redirected = source.connect();
+        assert!(redirected.try_call(&["GET", "{k}none"]).is_none(), "closed without ASK");
         let mut others = source.connect();
         assert!(others.call(&["GET", "elsewhere"]).is_null(), "other slots are served");
         source.bus().unsynced.simulate_durability(true);

@@ -8,46 +8,50 @@ use super::{CommandError, Result, float};
 #[derive(Clone, Copy)]
 pub struct Args<'a> {
     buffer: &'a [u8],
-    words: &'a [Range<usize>],
+    arg_ranges: &'a [Range<usize>],
     raw: &'a [u8],
 }
 
 impl<'a> Args<'a> {
     /// Creates arguments from ranges of `buffer`. For a RESP array, `raw` is the full request, which is
     /// logged verbatim. For an inline request, it is empty.
-    pub fn new(buffer: &'a [u8], words: &'a [Range<usize>], raw: &'a [u8]) -> Args<'a> {
-        Args { buffer, words, raw }
+    pub fn new(buffer: &'a [u8], arg_ranges: &'a [Range<usize>], raw: &'a [u8]) -> Args<'a> {
+        Args { buffer, arg_ranges, raw }
     }
 
     /// Returns the number of arguments, including the name.
     #[inline]
     #[allow(clippy::len_without_is_empty, reason = "a request always has a command name")]
     pub fn len(&self) -> usize {
-        self.words.len()
+        self.arg_ranges.len()
     }
 
     /// Returns the argument at `index`. It lives as long as the request.
     #[inline]
     pub fn at(&self, index: usize) -> &'a [u8] {
-        &self.buffer[self.words[index].clone()]
+        &self.buffer[self.arg_ranges[index].clone()]
     }
 
     /// Returns the argument at `index`, if any.
     #[inline]
     pub fn get(&self, index: usize) -> Option<&'a [u8]> {
-        self.words.get(index).map(|word| &self.buffer[word.clone()])
+        self.arg_ranges.get(index).map(|word| &self.buffer[word.clone()])
     }
 
     /// Returns the arguments starting at `first`.
     pub fn from(&self, first: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + 'a {
         let buffer = self.buffer;
-        let words = self.words;
-        words[first.min(words.len())..].iter().map(move |word| &buffer[word.clone()])
+        let arg_ranges = self.arg_ranges;
+        arg_ranges[first.min(arg_ranges.len())..].iter().map(move |word| &buffer[word.clone()])
     }
 
     /// Returns the subrequest starting at argument `first`.
     pub fn subrequest(&self, first: usize) -> Args<'a> {
-        Args { buffer: self.buffer, words: &self.words[first.min(self.words.len())..], raw: &[] }
+        Args {
+            buffer: self.buffer,
+            arg_ranges: &self.arg_ranges[first.min(self.arg_ranges.len())..],
+            raw: &[],
+        }
     }
 
     /// Returns true if the argument at `index` equals `word`, ignoring case. Returns false if `index` is out
@@ -141,44 +145,44 @@ pub fn parse_int(text: &[u8]) -> Option<i64> {
 #[derive(Debug, Clone)]
 pub struct OwnedRequest {
     bytes: Box<[u8]>,
-    words: Box<[Range<usize>]>,
+    arg_ranges: Box<[Range<usize>]>,
 }
 
 impl OwnedRequest {
     /// Copies these arguments into one RESP array.
     pub fn copy(args: &Args<'_>) -> OwnedRequest {
         if args.raw.as_ptr() == args.buffer.as_ptr() && !args.raw.is_empty() {
-            return OwnedRequest { bytes: args.raw.into(), words: args.words.into() };
+            return OwnedRequest { bytes: args.raw.into(), arg_ranges: args.arg_ranges.into() };
         }
-        OwnedRequest::from_words(args.from(0))
+        OwnedRequest::from_argv(args.from(0))
     }
 
     /// Creates a request from these arguments.
-    pub fn from_words<'w>(words: impl ExactSizeIterator<Item = &'w [u8]>) -> OwnedRequest {
+    pub fn from_argv<'w>(arg_ranges: impl ExactSizeIterator<Item = &'w [u8]>) -> OwnedRequest {
         let mut bytes = Vec::new();
-        let mut ranges = Vec::with_capacity(words.len());
-        shared::resp::write::array(&mut bytes, words.len());
-        for word in words {
+        let mut ranges = Vec::with_capacity(arg_ranges.len());
+        shared::resp::write::array(&mut bytes, arg_ranges.len());
+        for word in arg_ranges {
             shared::resp::write::bulk(&mut bytes, word);
             let end = bytes.len() - 2;
             ranges.push(end - word.len()..end);
         }
-        OwnedRequest { bytes: bytes.into(), words: ranges.into() }
+        OwnedRequest { bytes: bytes.into(), arg_ranges: ranges.into() }
     }
 
     /// Returns the arguments.
     pub fn args(&self) -> Args<'_> {
-        Args::new(&self.bytes, &self.words, &self.bytes)
+        Args::new(&self.bytes, &self.arg_ranges, &self.bytes)
     }
 
     /// Returns the underlying buffer and the byte range of each argument.
     pub fn into_parts(self) -> (Box<[u8]>, Box<[Range<usize>]>) {
-        (self.bytes, self.words)
+        (self.bytes, self.arg_ranges)
     }
 
     /// Returns the request's memory usage in bytes.
     pub fn memory_bytes(&self) -> usize {
-        self.bytes.len() + size_of_val(&*self.words)
+        self.bytes.len() + size_of_val(&*self.arg_ranges)
     }
 }
 
@@ -229,7 +233,7 @@ mod tests {
 
     #[test]
     fn copying_a_request_preserves_its_arguments() {
-        let request = OwnedRequest::from_words([&b"SET"[..], b"", b"v\r\n"].into_iter());
+        let request = OwnedRequest::from_argv([&b"SET"[..], b"", b"v\r\n"].into_iter());
         let args = request.args();
         assert_eq!((args.len(), &args[0], &args[1], &args[2]), (3, &b"SET"[..], &b""[..], &b"v\r\n"[..]));
         assert_eq!(args.raw(), b"*3\r\n$3\r\nSET\r\n$0\r\n\r\n$3\r\nv\r\n\r\n");

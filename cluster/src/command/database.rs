@@ -46,15 +46,15 @@ fn map_keys<'a>(
     if spec.has(flag::CHANNEL_KEYS) {
         return None;
     }
-    let mut words: Vec<Cow<'a, [u8]>> = Vec::new();
+    let mut argv: Vec<Cow<'a, [u8]>> = Vec::new();
     spec.keys.for_each_key(args, &mut |index| {
         let key = change(args.at(index));
         if key.len() != args.at(index).len() {
-            if words.is_empty() {
-                words.extend(args.from(0).map(Cow::Borrowed));
+            if argv.is_empty() {
+                argv.extend(args.from(0).map(Cow::Borrowed));
             }
-            words[index] = key;
+            argv[index] = key;
         }
     });
-    (!words.is_empty()).then(|| OwnedRequest::from_words(words.iter().map(|word| &**word)))
+    (!argv.is_empty()).then(|| OwnedRequest::from_argv(argv.iter().map(|word| &**word)))
 }

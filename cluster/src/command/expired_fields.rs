@@ -52,9 +52,9 @@ pub(crate) fn remove(
     partition.expired_fields += names.len() as u64;
     partition.notify_changed(slot, &key);
     for some in names.chunks(FIELDS_PER_EFFECT) {
-        let words: Vec<&[u8]> =
+        let argv: Vec<&[u8]> =
             [&b"HDEL"[..], &key].into_iter().chain(some.iter().map(Vec::as_slice)).collect();
-        effects.encode(&words);
+        effects.encode(&argv);
     }
     effects.end_part(slot);
     effects.keyspace_events.add(classes, KeyspaceEvent::FIELDS_EXPIRED, &key);

@@ -530,8 +530,8 @@ impl<'c> KeyContext<'c> {
 
     /// Logs the given arguments instead of the original request. Each call logs one command. The first
     /// argument of that command must be a key, and any other keys must be in the same slot.
-    pub fn log_effect(&mut self, words: &[&[u8]]) {
-        self.effects.add_effect(words);
+    pub fn log_effect(&mut self, argv: &[&[u8]]) {
+        self.effects.add_effect(argv);
     }
 
     /// Returns the position of a key if it exists and has not expired, and records a keyspace hit or miss.

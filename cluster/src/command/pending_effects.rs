@@ -209,8 +209,8 @@ impl PendingEffects {
     }
 
     /// Adds a log record that applies to an entire slot.
-    pub(crate) fn add_slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
-        self.encode(words);
+    pub(crate) fn add_slot_effect(&mut self, slot: Slot, argv: &[&[u8]]) {
+        self.encode(argv);
         self.end_part(slot);
         self.changes += 1;
         self.explicit = true;
@@ -237,10 +237,10 @@ impl PendingEffects {
     }
 
     /// Adds an explicit command to be logged. Its first argument must be a key.
-    pub(crate) fn add_effect(&mut self, words: &[&[u8]]) {
+    pub(crate) fn add_effect(&mut self, argv: &[&[u8]]) {
         self.explicit = true;
-        self.encode(words);
-        if let (true, [_, key, ..]) = (self.several_slots, words) {
+        self.encode(argv);
+        if let (true, [_, key, ..]) = (self.several_slots, argv) {
             self.end_part(Slot::for_key(key));
         }
     }
@@ -263,7 +263,7 @@ impl PendingEffects {
     }
 
     /// Appends a request to the pending log payload.
-    pub(crate) fn encode(&mut self, words: &[&[u8]]) {
-        write::log_record(&mut self.payload, words);
+    pub(crate) fn encode(&mut self, argv: &[&[u8]]) {
+        write::log_record(&mut self.payload, argv);
     }
 }

@@ -122,8 +122,8 @@ impl KeySpec {
     /// Returns true if the request contains the declared number of keys.
     pub fn has_all_keys(&self, args: &Args<'_>) -> bool {
         let KeySpec::Counted { count, .. } = *self else { return true };
-        let said = args.int(count).ok().and_then(|said| usize::try_from(said).ok());
-        said.is_some_and(|said| said > 0 && said < args.len() - count)
+        let declared = args.int(count).ok().and_then(|declared| usize::try_from(declared).ok());
+        declared.is_some_and(|declared| declared > 0 && declared < args.len() - count)
     }
 
     /// Returns `first`, `last` and `step` as reported by COMMAND.
@@ -269,8 +269,8 @@ impl CommandSpec {
 
     /// Returns true if the command accepts this many arguments, including the name.
     #[inline]
-    pub fn accepts_arity(&self, words: usize) -> bool {
+    pub fn accepts_arity(&self, argc: usize) -> bool {
         let arity = usize::from(self.arity.unsigned_abs());
-        if self.arity >= 0 { words == arity } else { words >= arity }
+        if self.arity >= 0 { argc == arity } else { argc >= arity }
     }
 }

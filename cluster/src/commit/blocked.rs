@@ -35,8 +35,8 @@ impl KeyWait {
     /// Returns the request that the connection should retry, using the key names originally sent by the
     /// client.
     pub fn request(&self) -> Vec<u8> {
-        let BlockedClient { request, words, .. } = &*self.client;
-        let named = Database::original_request(self.spec, &Args::new(request, words, request));
+        let BlockedClient { request, arg_ranges, .. } = &*self.client;
+        let named = Database::original_request(self.spec, &Args::new(request, arg_ranges, request));
         named.map_or_else(|| request.to_vec(), |named| named.into_parts().0.into())
     }
 }
@@ -50,10 +50,10 @@ pub(super) fn enqueue(
     protocol: Protocol,
 ) -> KeyWait {
     let (sender, woken) = oneshot::channel();
-    let (request, words) = wait.again.unwrap_or_else(|| OwnedRequest::copy(args)).into_parts();
+    let (request, arg_ranges) = wait.again.unwrap_or_else(|| OwnedRequest::copy(args)).into_parts();
     let client = Arc::new(BlockedClient {
         request,
-        words,
+        arg_ranges,
         writes: spec.has(flag::WRITE),
         protocol,
         wake: Mutex::new(Some(sender)),
@@ -115,7 +115,7 @@ fn serve_one(
         return true;
     }
 
-    let args = Args::new(&client.request, &client.words, &client.request);
+    let args = Args::new(&client.request, &client.arg_ranges, &client.request);
     let Some(command) = table::find(args.at(0)) else { return true };
     let mut out = Vec::new();
     let mut reply = Reply::new(&mut out, client.protocol);

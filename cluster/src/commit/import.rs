@@ -313,7 +313,7 @@ fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
     let mut kept = vec![args.at(0), args.at(1)];
     let mut at = 2;
     while at < args.len() {
-        let (words, is_kept) = match &args.at(at).to_ascii_lowercase()[..] {
+        let (argv, is_kept) = match &args.at(at).to_ascii_lowercase()[..] {
             b"keepref" => (1, false),
             b"limit" => (2, false),
             b"nomkstream" => (1, true),
@@ -321,10 +321,10 @@ fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
             // This is the ID; fields follow.
             _ => (args.len(), true),
         };
-        kept.extend(args.from(at).take(words).filter(|_| is_kept));
-        at += words;
+        kept.extend(args.from(at).take(argv).filter(|_| is_kept));
+        at += argv;
     }
-    OwnedRequest::from_words(kept.into_iter())
+    OwnedRequest::from_argv(kept.into_iter())
 }
 
 /// Returns the locks for the key commands, if any.

@@ -185,8 +185,9 @@ fn require_durable_migration(
     let Some(bus) = &node.bus else { return decision };
     // A replica elected to replace this node must redirect clients the same way.
     let is_sent = matches!(decision, Err(CommandError::Ask(..)));
-    let untold = (is_sent && node.replication.feeds.unconfirmed_migration_changes().is_some()).then_some(0);
-    effects.unsynced_move = effects.unsynced_move.max(bus.unsynced.pending_revision()).max(untold);
+    let unreported =
+        (is_sent && node.replication.feeds.unconfirmed_migration_changes().is_some()).then_some(0);
+    effects.unsynced_move = effects.unsynced_move.max(bus.unsynced.pending_revision()).max(unreported);
     decision
 }
 

@@ -19,7 +19,7 @@ pub struct Directive {
     /// Lowercase name.
     pub name: String,
     /// Values, with quotes and escapes resolved.
-    pub words: Vec<String>,
+    pub values: Vec<String>,
     /// Position for error messages: `FILE:LINE` or `command line`.
     pub location: String,
 }
@@ -49,7 +49,7 @@ pub enum ConfigError {
 
 impl Directive {
     fn invalid(&self, reason: impl Into<String>) -> ConfigError {
-        let quoted: Vec<_> = self.words.iter().map(|word| format!(" \"{word}\"")).collect();
+        let quoted: Vec<_> = self.values.iter().map(|word| format!(" \"{word}\"")).collect();
         ConfigError::Directive {
             location: self.location.clone(),
             directive: self.name.clone() + &quoted.concat(),
@@ -117,13 +117,13 @@ fn parse_options(
             (Some(name), _) if !name.is_empty() => {
                 directives.push(Directive {
                     name: name.to_lowercase(),
-                    words: Vec::new(),
+                    values: Vec::new(),
                     location: location(),
                 });
             }
-            (_, Some(last)) if last.location == location() => last.words.push(arg),
+            (_, Some(last)) if last.location == location() => last.values.push(arg),
             _ => {
-                let stray = Directive { name: arg, words: Vec::new(), location: location() };
+                let stray = Directive { name: arg, values: Vec::new(), location: location() };
                 return Err(stray.invalid("expected --NAME VALUE"));
             }
         }
@@ -149,7 +149,7 @@ fn read(path: &Path, nesting: usize, directives: &mut Vec<Directive>) -> Result<
         let location = format!("{}:{}", path.display(), number + 1);
         let directive = parse(line, location)?;
         if directive.name == "include" {
-            for path in &directive.words {
+            for path in &directive.values {
                 read(Path::new(path), nesting + 1, directives)?;
             }
         } else {
@@ -162,9 +162,11 @@ fn read(path: &Path, nesting: usize, directives: &mut Vec<Directive>) -> Result<
 fn parse(line: &str, location: String) -> Result<Directive, ConfigError> {
     let (mut scratch, mut ranges) = (Vec::new(), Vec::new());
     let split = inline::split(line.as_bytes(), &mut scratch, &mut ranges);
-    let mut words = ranges.into_iter().map(|word| String::from_utf8_lossy(&scratch[word]).into_owned());
-    match (split, words.next()) {
-        (Ok(()), Some(name)) => Ok(Directive { name: name.to_lowercase(), words: words.collect(), location }),
+    let mut values = ranges.into_iter().map(|word| String::from_utf8_lossy(&scratch[word]).into_owned());
+    match (split, values.next()) {
+        (Ok(()), Some(name)) => {
+            Ok(Directive { name: name.to_lowercase(), values: values.collect(), location })
+        }
         _ => {
             let reason = "Unbalanced quotes in configuration line".to_owned();
             Err(ConfigError::Directive { location, directive: line.to_owned(), reason })
@@ -176,14 +178,15 @@ fn parse(line: &str, location: String) -> Result<Directive, ConfigError> {
 mod tests {
     use super::*;
 
-    fn words(line: &str) -> impl Iterator<Item = String> {
+    fn values(line: &str) -> impl Iterator<Item = String> {
         line.split(' ').map(str::to_owned).collect::<Vec<_>>().into_iter()
     }
 
     #[test]
     fn option_consumes_arguments_until_next_option() {
         let settings =
-            load(words("--port 7000 --bind 127.0.0.1 ::1 --maxmemory 1kb --save  --appendonly YES")).unwrap();
+            load(values("--port 7000 --bind 127.0.0.1 ::1 --maxmemory 1kb --save  --appendonly YES"))
+                .unwrap();
         assert_eq!(settings.get("port"), Some("7000"));
         assert_eq!(settings.get("bind"), Some("127.0.0.1 ::1"));
         assert_eq!(settings.get("maxmemory"), Some("1024"));
@@ -192,7 +195,7 @@ mod tests {
 
     #[test]
     fn config_errors_include_their_location() {
-        for (line, said) in [
+        for (line, expected) in [
             ("--nosuch 1", "command line: >>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
             ("--port abc", "command line: >>> 'port \"abc\"': argument couldn't be parsed into an integer"),
             ("--port", "command line: >>> 'port': Bad directive or wrong number of arguments"),
@@ -201,7 +204,7 @@ mod tests {
                 "command line: >>> 'appendonly \"maybe\"': argument must be 'yes' or 'no'",
             ),
         ] {
-            assert_eq!(load(words(line)).unwrap_err().to_string(), said);
+            assert_eq!(load(values(line)).unwrap_err().to_string(), expected);
         }
     }
 
@@ -216,7 +219,7 @@ mod tests {
             format!("# comment\n\nrequirepass \"a \\x41\"\ninclude {}\nPORT 7001\n", other.display()),
         )
         .unwrap();
-        let load_file = |more: &str| load([main.display().to_string()].into_iter().chain(words(more)));
+        let load_file = |more: &str| load([main.display().to_string()].into_iter().chain(values(more)));
         let settings = load_file("--port 7002").unwrap();
         assert_eq!(settings.get("requirepass"), Some("a A"));
         assert_eq!((settings.get("timeout"), settings.get("port")), (Some("7"), Some("7002")));

@@ -19,7 +19,7 @@ pub enum SettingKind {
     /// Keyspace event class flags.
     Events,
     /// A list of strings, with the given maximum number of items.
-    Words(usize),
+    List(usize),
     /// Any number of percentages, from 0 to 100.
     Percentages,
     /// File permissions in octal.
@@ -40,14 +40,14 @@ impl SettingKind {
     /// # Errors
     ///
     /// Fails if the value is invalid for this kind of setting. The error message matches redis-server's.
-    pub fn canonicalize(self, words: &[&str], before: &str) -> Result<String, String> {
+    pub fn canonicalize(self, values: &[&str], before: &str) -> Result<String, String> {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
-        match (self, words) {
-            (SettingKind::Words(most), _) if words.len() <= most => Ok(words.join(" ").trim().to_owned()),
-            (SettingKind::Percentages, _) => parse_percentages(words),
-            (SettingKind::Save, _) => parse_save_points(words),
-            (SettingKind::OutputLimits, _) => merge_output_limits(words, before),
-            (SettingKind::Words(_), _) => wrong_number(),
+        match (self, values) {
+            (SettingKind::List(most), _) if values.len() <= most => Ok(values.join(" ").trim().to_owned()),
+            (SettingKind::Percentages, _) => parse_percentages(values),
+            (SettingKind::Save, _) => parse_save_points(values),
+            (SettingKind::OutputLimits, _) => merge_output_limits(values, before),
+            (SettingKind::List(_), _) => wrong_number(),
             (_, [word]) => self.canonicalize_word(word),
             _ => wrong_number(),
         }
@@ -72,8 +72,8 @@ impl SettingKind {
             SettingKind::OneOf(names) => {
                 let lower = word.to_ascii_lowercase();
                 let known = names.contains(&lower.as_str());
-                let said = || format!("argument(s) must be one of the following: {}", names.join(", "));
-                if known { Ok(lower) } else { Err(said()) }
+                let message = || format!("argument(s) must be one of the following: {}", names.join(", "));
+                if known { Ok(lower) } else { Err(message()) }
             }
             SettingKind::Permissions => match u32::from_str_radix(word, 8) {
                 Ok(mode @ ..=0o777) => Ok(format!("{mode:o}")),
@@ -105,20 +105,20 @@ pub fn parse_memory_size(text: &str) -> Option<u64> {
     number.parse::<u64>().ok()?.checked_mul(unit)
 }
 
-fn parse_percentages(words: &[&str]) -> Result<String, String> {
+fn parse_percentages(values: &[&str]) -> Result<String, String> {
     let canonical = |word: &str| match word.parse::<f64>() {
         Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(percent.abs().to_string()),
         _ => Err("a percentile must be a number between 0 and 100".to_owned()),
     };
-    let words = words.iter().flat_map(|word| word.split_whitespace());
-    Ok(words.map(canonical).collect::<Result<Vec<_>, _>>()?.join(" "))
+    let values = values.iter().flat_map(|word| word.split_whitespace());
+    Ok(values.map(canonical).collect::<Result<Vec<_>, _>>()?.join(" "))
 }
 
-fn parse_save_points(words: &[&str]) -> Result<String, String> {
-    let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
-    let numbers = words.iter().all(|word| word.parse::<u32>().is_ok());
-    if words.len().is_multiple_of(2) && numbers {
-        Ok(words.join(" "))
+fn parse_save_points(values: &[&str]) -> Result<String, String> {
+    let values: Vec<_> = values.iter().flat_map(|word| word.split_whitespace()).collect();
+    let numbers = values.iter().all(|word| word.parse::<u32>().is_ok());
+    if values.len().is_multiple_of(2) && numbers {
+        Ok(values.join(" "))
     } else {
         Err("Invalid save parameters".into())
     }
@@ -126,10 +126,10 @@ fn parse_save_points(words: &[&str]) -> Result<String, String> {
 
 /// Updates the output buffer limits for the given client classes. `before` contains the current limits for
 /// all three classes.
-fn merge_output_limits(words: &[&str], before: &str) -> Result<String, String> {
-    let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
+fn merge_output_limits(arguments: &[&str], before: &str) -> Result<String, String> {
+    let arguments: Vec<_> = arguments.iter().flat_map(|word| word.split_whitespace()).collect();
     let mut all: Vec<String> = before.split(' ').map(str::to_owned).collect();
-    let (rows, rest) = words.as_chunks::<4>();
+    let (rows, rest) = arguments.as_chunks::<4>();
     if !rest.is_empty() || rows.is_empty() {
         return Err("Wrong number of arguments in buffer limit configuration.".into());
     }

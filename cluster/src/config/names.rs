@@ -15,7 +15,7 @@
 use shared::limits::BULK_BYTES_MAX;
 
 use super::kind::SettingKind::{
-    self, Bool, Events, Int, Memory, OneOf, OutputLimits, Percentages, Permissions, Save, Text, Words,
+    self, Bool, Events, Int, List, Memory, OneOf, OutputLimits, Percentages, Permissions, Save, Text,
 };
 use crate::keyspace::database::Database;
 
@@ -127,7 +127,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("auto-aof-rewrite-percentage", Int(0, I32), "100", Live, Works),
     SettingSpec("availability-zone", Text, "", Live, Works),
     SettingSpec("bgsave_cpulist", Text, "", Start, Tuning(NO_CPULIST)),
-    SettingSpec("bind", Words(16), "127.0.0.1 -::1", Start, Works),
+    SettingSpec("bind", List(16), "127.0.0.1 -::1", Start, Works),
     SettingSpec("bind-source-addr", Text, "", Live, Missing("the OS chooses the source address for connections to other nodes")),
     SettingSpec("bio_cpulist", Text, "", Start, Tuning(NO_CPULIST)),
     SettingSpec("busy-reply-threshold", Int(0, I32), "5000", Live, Works),
@@ -241,7 +241,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("no-appendfsync-on-rewrite", Bool, "no", Live, Tuning("the log is still synced to disk during a rewrite")),
     SettingSpec("notify-keyspace-events", Events, "", Live, Works),
     SettingSpec("oom-score-adj", OneOf(&["no", "yes", "relative", "absolute"]), "no", Live, Tuning(NO_OOM_SCORE)),
-    SettingSpec("oom-score-adj-values", Words(3), "0 200 800", Live, Tuning(NO_OOM_SCORE)),
+    SettingSpec("oom-score-adj-values", List(3), "0 200 800", Live, Tuning(NO_OOM_SCORE)),
     SettingSpec("pidfile", Text, "", Start, Works),
     SettingSpec("port", Int(0, 65_535), "6379", Start, Works),
     SettingSpec("prefetch-batch-max-size", Int(0, 128), "16", Live, Tuning("keys are prefetched in fixed-size batches")),
@@ -255,7 +255,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("rdb-version-check", OneOf(&["strict", "relaxed"]), "strict", Live, Tuning(NO_RDB)),
     SettingSpec("rdbchecksum", Bool, "yes", Start, Tuning(NO_RDB)),
     SettingSpec("rdbcompression", Bool, "yes", Live, Tuning(NO_RDB)),
-    SettingSpec("rdma-bind", Words(16), "", Start, Tuning(PLAIN_TCP)),
+    SettingSpec("rdma-bind", List(16), "", Start, Tuning(PLAIN_TCP)),
     SettingSpec("rdma-completion-vector", Int(-1, 1_024), "-1", Start, Tuning(PLAIN_TCP)),
     SettingSpec("rdma-port", Int(0, 65_535), "0", Start, Missing(PLAIN_TCP)),
     SettingSpec("rdma-rx-size", Memory(i64::MAX as u64), "1048576", Start, Tuning(PLAIN_TCP)),
@@ -281,7 +281,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("replica-priority", Int(0, I32), "100", Live, Works),
     SettingSpec("replica-read-only", Bool, "yes", Live, Missing("a replica accepts writes from its primary only")),
     SettingSpec("replica-serve-stale-data", Bool, "yes", Live, Missing("a replica keeps serving reads while its primary is unavailable")),
-    SettingSpec("replicaof", Words(2), "", Start, Works),
+    SettingSpec("replicaof", List(2), "", Start, Works),
     SettingSpec("requirepass", Text, "", Live, Works),
     SettingSpec("sanitize-dump-payload", OneOf(&["no", "yes", "clients"]), "yes", Live, Tuning("RESTORE payloads are always fully validated")),
     SettingSpec("save", Save, "", Live, Works),
@@ -290,8 +290,8 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("set-max-listpack-entries", Int(0, I32), "128", Live, Tuning(FIXED_FORMS)),
     SettingSpec("set-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
     SettingSpec("set-proc-title", Bool, "no", Start, Tuning(NO_TITLE)),
-    SettingSpec("shutdown-on-sigint", Words(4), "default", Live, Idle(SAVES_AT_END)),
-    SettingSpec("shutdown-on-sigterm", Words(4), "default", Live, Idle(SAVES_AT_END)),
+    SettingSpec("shutdown-on-sigint", List(4), "default", Live, Idle(SAVES_AT_END)),
+    SettingSpec("shutdown-on-sigterm", List(4), "default", Live, Idle(SAVES_AT_END)),
     SettingSpec("shutdown-timeout", Int(0, I32), "10", Live, Idle(SAVES_AT_END)),
     SettingSpec("slot-migration-max-failover-repl-bytes", Int(-1, i64::MAX), "0", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("slowlog-entry-max-argc", Int(2, I32), "32", Live, Idle(FIXED_ENTRIES)),
@@ -392,9 +392,9 @@ mod tests {
     fn names_are_sorted_and_defaults_are_canonical() {
         assert!(ROWS.is_sorted_by(|a, b| a.0 < b.0));
         for SettingSpec(name, kind, default, ..) in ROWS {
-            let words =
-                if default.is_empty() && matches!(kind, Words(_) | Save) { vec![] } else { vec![*default] };
-            assert_eq!(kind.canonicalize(&words, default).as_deref(), Ok(*default), "{name}");
+            let message =
+                if default.is_empty() && matches!(kind, List(_) | Save) { vec![] } else { vec![*default] };
+            assert_eq!(kind.canonicalize(&message, default).as_deref(), Ok(*default), "{name}");
         }
     }
 

@@ -43,8 +43,8 @@ fn push_line(new: &mut String, name: &str, text: &str) {
     let kind = names::index(name).map_or(SettingKind::Text, |index| ROWS[index].1);
     match kind {
         SettingKind::OutputLimits => {
-            let words: Vec<_> = text.split(' ').collect();
-            words.chunks(4).for_each(|row| push(new, &[name, &row.join(" ")]));
+            let values: Vec<_> = text.split(' ').collect();
+            values.chunks(4).for_each(|row| push(new, &[name, &row.join(" ")]));
         }
         SettingKind::Text | SettingKind::Events => push(new, &[name, &quoted(text)]),
         _ if text.is_empty() => push(new, &[name, &quoted(text)]),
@@ -53,8 +53,8 @@ fn push_line(new: &mut String, name: &str, text: &str) {
 }
 
 /// Appends the given arguments as one line.
-fn push(new: &mut String, words: &[&str]) {
-    *new += &words.join(" ");
+fn push(new: &mut String, values: &[&str]) {
+    *new += &values.join(" ");
     new.push('\n');
 }
 

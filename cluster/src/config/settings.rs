@@ -63,13 +63,13 @@ impl RawSettings {
 
     /// Applies a directive from the command line or a file. Returns the reason on failure.
     pub(super) fn apply(&mut self, directive: &Directive) -> Result<(), String> {
-        let Directive { name, words, location } = directive;
+        let Directive { name, values, location } = directive;
         if name == "user" {
             self.users.push(directive.clone());
             return Ok(());
         }
-        let words: Vec<_> = words.iter().map(String::as_str).collect();
-        if let Some(reason) = self.set_or_ignore(name, &words)? {
+        let values: Vec<_> = values.iter().map(String::as_str).collect();
+        if let Some(reason) = self.set_or_ignore(name, &values)? {
             self.notes.push(format!("{location}: '{name}' is left unchanged: {reason}"));
         } else if let Some(note) = self.no_effect_notice(name) {
             self.notes.push(format!("{location}: {note}"));
@@ -89,20 +89,20 @@ impl RawSettings {
     /// # Errors
     ///
     /// Fails if the name is unknown or the value is invalid. The error message explains why.
-    pub fn force_set(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
-        self.set_or_ignore(name, words).map(drop)
+    pub fn force_set(&mut self, name: &str, values: &[&str]) -> Result<(), String> {
+        self.set_or_ignore(name, values).map(drop)
     }
 
     /// Sets a value. If the value is unsupported but safe to ignore, keeps the default and returns the
     /// reason.
-    fn set_or_ignore(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
+    fn set_or_ignore(&mut self, name: &str, values: &[&str]) -> Result<Option<Reason>, String> {
         let index = names::index(name).ok_or(match name {
             "loadmodule" => "this server cannot load modules",
             "rename-command" => "commands cannot be renamed; restrict them with ACL rules instead",
             _ => "Bad directive or wrong number of arguments",
         })?;
         let row = &ROWS[index];
-        let text = row.1.canonicalize(words, &self.texts[index])?;
+        let text = row.1.canonicalize(values, &self.texts[index])?;
         let (text, reason) = match row.4 {
             SupportLevel::Idle(reason) if text != row.2 => (row.2.to_owned(), Some(reason)),
             SupportLevel::Missing(reason) if text != row.2 => return Err(reason.to_owned()),
@@ -169,7 +169,7 @@ mod tests {
         let (new, config) = settings.with_changes(&pairs(&[("maxmemory", "1mb"), ("timeout", "5")])).unwrap();
         assert_eq!((new.get("maxmemory"), config.maxmemory), (Some("1048576"), 1_048_576));
         assert_eq!(config.timeout_s, 5);
-        for (wrong, said) in [
+        for (wrong, expected) in [
             (
                 &[("hz", "10"), ("foo", "1")][..],
                 "ERR Unknown option or number of arguments for CONFIG SET - 'foo'",
@@ -192,7 +192,7 @@ mod tests {
                  the log is always flushed before shutdown",
             ),
         ] {
-            assert_eq!(settings.with_changes(&pairs(wrong)).unwrap_err().to_string(), said);
+            assert_eq!(settings.with_changes(&pairs(wrong)).unwrap_err().to_string(), expected);
         }
     }
 

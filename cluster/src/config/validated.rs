@@ -477,8 +477,8 @@ impl EvictionPolicy {
 
 impl OutputLimit {
     fn for_class(text: &str, class: &str) -> OutputLimit {
-        let words: Vec<_> = text.split(' ').collect();
-        let row = words.chunks(4).find(|row| row.first() == Some(&class)).unwrap_or_default();
+        let values: Vec<_> = text.split(' ').collect();
+        let row = values.chunks(4).find(|row| row.first() == Some(&class)).unwrap_or_default();
         let number = |at: usize| row.get(at).and_then(|word| word.parse().ok()).unwrap_or_default();
         OutputLimit { hard_bytes: number(1), soft_bytes: number(2), soft_s: number(3) }
     }

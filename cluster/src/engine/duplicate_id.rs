@@ -17,11 +17,11 @@ impl Engine {
     pub(super) fn reject_if_duplicate(
         &mut self,
         packet: Packet,
-        said: &Heartbeat,
+        heartbeat: &Heartbeat,
         now: MonotonicTime,
     ) -> bool {
-        let (id, address) = (packet.sender, packet.address(said.address));
-        if !self.is_duplicate(id, said.run, address, now) {
+        let (id, address) = (packet.sender, packet.address(heartbeat.address));
+        if !self.is_duplicate(id, heartbeat.run, address, now) {
             return false;
         }
         if let Some(member) = self.topology.member_mut(id)

@@ -76,11 +76,11 @@ pub struct Engine {
     /// by [`Engine::save_deferred_changes`].
     unsaved_delayed: bool,
     /// True if a change must be sent to the shard's replicas even though it does not affect request handling.
-    untold: bool,
+    has_unannounced_changes: bool,
     /// True if there are unsaved changes received through gossip. Peers resend these if they are lost, so
-    /// they are saved in a batch at `next_heard_save`.
-    unsaved_heard: bool,
-    next_heard_save: MonotonicTime,
+    /// they are saved in a batch at `next_gossip_save`.
+    has_unsaved_gossip: bool,
+    next_gossip_save: MonotonicTime,
     /// True if the copy of the topology used by request handlers is out of date.
     unshown: bool,
 }
@@ -117,9 +117,9 @@ impl Engine {
             unsaved: true,
             unsaved_move: false,
             unsaved_delayed: false,
-            untold: false,
-            unsaved_heard: false,
-            next_heard_save: now,
+            has_unannounced_changes: false,
+            has_unsaved_gossip: false,
+            next_gossip_save: now,
             unshown: true,
         }
     }
@@ -128,9 +128,9 @@ impl Engine {
     pub fn handle(&mut self, event: EngineEvent, now: MonotonicTime, rng: &mut Rng) -> Vec<Effect> {
         match event {
             EngineEvent::Tick => {
-                if self.unsaved_heard && now >= self.next_heard_save {
+                if self.has_unsaved_gossip && now >= self.next_gossip_save {
                     self.unsaved = true;
-                    self.next_heard_save = now.after(TICK_MS);
+                    self.next_gossip_save = now.after(TICK_MS);
                 }
                 self.save_deferred_changes();
                 self.expire_outgoing_slots();
@@ -184,14 +184,14 @@ impl Engine {
 
     /// Finishes handling an event. Returns the actions for the driver, with any required disk writes first.
     pub(crate) fn finish(&mut self, now: MonotonicTime) -> Vec<Effect> {
-        let untold = std::mem::take(&mut self.untold);
-        let tells = (self.unshown || untold) && self.prune_transfers();
+        let has_unannounced_changes = std::mem::take(&mut self.has_unannounced_changes);
+        let tells = (self.unshown || has_unannounced_changes) && self.prune_transfers();
         self.update_cluster_state(now);
         let mut effects = Vec::with_capacity(self.effects.len() + 2);
         let moved = std::mem::take(&mut self.unsaved_move);
         let saved = std::mem::take(&mut self.unsaved);
         if saved || moved {
-            (self.unsaved_heard, self.unsaved_delayed) = (false, false);
+            (self.has_unsaved_gossip, self.unsaved_delayed) = (false, false);
             effects.push(if saved { Effect::Save } else { Effect::Write });
         }
         // Notify the replicas before exposing the change to clients, since replies may block until the
@@ -230,7 +230,7 @@ impl Engine {
     /// clients.
     pub(crate) fn mark_release_pending(&mut self) {
         self.unsaved_delayed = true;
-        self.untold = true;
+        self.has_unannounced_changes = true;
     }
 
     /// Requests a save of deferred changes.
@@ -240,7 +240,7 @@ impl Engine {
 
     /// Records a change that can be recovered from gossip if it is lost, such as a new slot owner or epoch.
     pub(crate) fn mark_gossip_change(&mut self) {
-        self.unsaved_heard = true;
+        self.has_unsaved_gossip = true;
         self.unshown = true;
     }
 

@@ -35,12 +35,12 @@ impl Engine {
     pub(super) fn meet_unknown_node(
         &mut self,
         packet: Packet,
-        told: Address,
+        announced: Address,
         now: MonotonicTime,
         rng: &mut Rng,
     ) {
         if self.topology.member(packet.sender).is_none() {
-            self.begin_handshake(packet.address(told), false, now, rng);
+            self.begin_handshake(packet.address(announced), false, now, rng);
         }
     }
 

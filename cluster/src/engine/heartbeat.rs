@@ -53,14 +53,14 @@ impl Engine {
     /// needed for a majority, then a random sample of the remaining nodes.
     fn select_gossip_entries(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<GossipEntry> {
         let worth_telling = |p: &&Member| p.has_joined() && Some(p.id) != to && p.address.is_some();
-        let (mut told, mut others): (Vec<&Member>, Vec<&Member>) =
+        let (mut reported, mut others): (Vec<&Member>, Vec<&Member>) =
             self.topology.peers().filter(worth_telling).partition(|p| p.health == Health::Suspected);
         // Skip nodes with no link and no slots, since they are most likely gone.
         others.retain(|p| p.contact.open_link().is_some() || !p.slots().is_empty());
         let wanted = (self.topology.len() / RUMORS_SHARE).max(RUMORS_MIN).min(others.len());
         partial_shuffle(&mut others, wanted, rng);
-        told.extend(&others[..wanted]);
-        told.into_iter().map(gossip_entry).collect()
+        reported.extend(&others[..wanted]);
+        reported.into_iter().map(gossip_entry).collect()
     }
 }
 

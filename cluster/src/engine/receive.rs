@@ -23,15 +23,15 @@ pub(super) struct Packet {
 
 impl Packet {
     /// The sender's announced address, falling back to the packet's source IP.
-    pub(super) fn address(&self, told: Address) -> Address {
-        Address { ip: Some(told.ip.unwrap_or(self.remote)), ..told }
+    pub(super) fn address(&self, announced: Address) -> Address {
+        Address { ip: Some(announced.ip.unwrap_or(self.remote)), ..announced }
     }
 }
 
 impl Engine {
     pub(super) fn receive(&mut self, packet: Packet, message: Message, now: MonotonicTime, rng: &mut Rng) {
-        if let (LinkId::In(_), Message::Meet(said) | Message::Ping(said)) = (packet.link, &message)
-            && self.reject_if_duplicate(packet, said, now)
+        if let (LinkId::In(_), Message::Meet(announced) | Message::Ping(announced)) = (packet.link, &message)
+            && self.reject_if_duplicate(packet, announced, now)
         {
             return;
         }

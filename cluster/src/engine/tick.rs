@@ -68,7 +68,7 @@ impl Engine {
 
     pub(super) fn record_contact(&mut self, sender: NodeId, now: MonotonicTime) {
         if let Some(member) = self.topology.member_mut(sender) {
-            member.contact.heard = Some(now);
+            member.contact.last_received = Some(now);
         }
     }
 

@@ -33,7 +33,7 @@ pub struct BlockedClient {
     /// The request to retry, as a RESP array.
     pub request: Box<[u8]>,
     /// The byte range of each argument in the request.
-    pub words: Box<[Range<usize>]>,
+    pub arg_ranges: Box<[Range<usize>]>,
     /// True if the request modifies keys.
     pub writes: bool,
     /// The client's protocol version.

@@ -225,11 +225,11 @@ mod tests {
 
     #[test]
     fn keys_evicted_from_a_full_tracking_table_are_invalidated() {
-        let (mut tracked, told) = (TrackingTable::default(), Arc::new(AtomicUsize::new(0)));
+        let (mut tracked, reported) = (TrackingTable::default(), Arc::new(AtomicUsize::new(0)));
         let keys = TRACKED_READS_PER_PARTITION_MAX + 10;
         for key in (0..keys).flat_map(|key| [key, key]) {
-            tracked.track(Slot::for_key(b""), &key.to_be_bytes(), Arc::<AtomicUsize>::downgrade(&told));
+            tracked.track(Slot::for_key(b""), &key.to_be_bytes(), Arc::<AtomicUsize>::downgrade(&reported));
         }
-        assert_eq!((tracked.size.reads, told.load(Ordering::Relaxed)), (10, keys - 10));
+        assert_eq!((tracked.size.reads, reported.load(Ordering::Relaxed)), (10, keys - 10));
     }
 }

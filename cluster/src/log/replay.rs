@@ -128,12 +128,12 @@ impl KeyspaceReplay<'_> {
         slot: Slot,
         effect: &[u8],
     ) -> Result<(), String> {
-        BUFFERS.with_borrow_mut(|(effects, reply, words)| {
+        BUFFERS.with_borrow_mut(|(effects, reply, arg_ranges)| {
             let mut at = 0;
             while at < effect.len() {
-                match decode_with_limits(&BOUNDS, &effect[at..], words) {
-                    Ok(DecodedRequest::Request { consumed }) if !words.is_empty() => {
-                        let args = Args::new(&effect[at..], words, &[]);
+                match decode_with_limits(&BOUNDS, &effect[at..], arg_ranges) {
+                    Ok(DecodedRequest::Request { consumed }) if !arg_ranges.is_empty() => {
+                        let args = Args::new(&effect[at..], arg_ranges, &[]);
                         self.run(locks, slot, args, (effects, reply))?;
                         at += consumed;
                     }

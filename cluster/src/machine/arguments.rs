@@ -33,11 +33,11 @@ impl MachineArgs {
     ///
     /// # Errors
     /// Returns a user-facing error message if the arguments are invalid.
-    pub fn parse(mut words: impl Iterator<Item = String>) -> Result<MachineArgs, String> {
-        let file = words.next().ok_or(USAGE)?;
+    pub fn parse(mut arguments: impl Iterator<Item = String>) -> Result<MachineArgs, String> {
+        let file = arguments.next().ok_or(USAGE)?;
         let (mut name, mut port, mut dir, mut seeds) = (None, None, None, Vec::new());
-        while let Some(word) = words.next() {
-            let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
+        while let Some(word) = arguments.next() {
+            let value = arguments.next().ok_or_else(|| format!("{word} requires a value"))?;
             match word.as_str() {
                 "--name" => name = Some(value),
                 "--port" => port = value.parse::<u16>().ok(),
@@ -68,6 +68,6 @@ fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSet
         // Replica migration is not machine-aware and would conflict with the planned replica placement.
         ["--cluster-allow-replica-migration", "no"],
     ];
-    let words = std::iter::once(file).chain(own.into_iter().flatten()).map(str::to_owned);
-    directives::load(words).map_err(|error| error.to_string())
+    let arguments = std::iter::once(file).chain(own.into_iter().flatten()).map(str::to_owned);
+    directives::load(arguments).map_err(|error| error.to_string())
 }

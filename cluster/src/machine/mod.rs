@@ -47,7 +47,7 @@ impl LocalNode {
         Some(LocalNode { bus: node.bus.clone()?, node, address, client })
     }
 
-    async fn execute(&self, words: &[&str]) -> Result<Value, String> {
-        Ok(self.client.query_node(&self.address, words).await?)
+    async fn execute(&self, argv: &[&str]) -> Result<Value, String> {
+        Ok(self.client.query_node(&self.address, argv).await?)
     }
 }

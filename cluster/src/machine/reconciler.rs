@@ -34,7 +34,7 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
     let Some(first) = own.first() else { return };
     // A newly started node does not vote during this period, so it must not become a voter yet.
     let votes_from = Instant::now() + Duration::from_millis(first.node.config().cluster_node_timeout_ms);
-    let (mut last, mut told, mut next_attempt) = (None, String::new(), Instant::now());
+    let (mut last, mut reported, mut next_attempt) = (None, String::new(), Instant::now());
     loop {
         let seen = first.bus.read(peers);
         if last.as_ref().is_some_and(|last| *last != seen) {
@@ -49,9 +49,9 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
                 Ok(ReconcileState::Busy) => "rebalancing the cluster".to_owned(),
                 Err(why) => format!("cluster rebalancing is on hold: {why}"),
             };
-            if state != told {
+            if state != reported {
                 tracing::info!("{state}");
-                told = state;
+                reported = state;
             }
             next_attempt = Instant::now() + STEADY_FOR;
         }

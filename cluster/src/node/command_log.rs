@@ -11,7 +11,7 @@ use crate::command::{Args, CommandSpec};
 use crate::config::validated::LogLimit;
 
 /// Maximum number of arguments stored per entry (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
-const WORDS_MAX: usize = 32;
+const ARGUMENTS_MAX: usize = 32;
 
 /// Maximum number of bytes stored per argument (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
 const WORD_BYTES_MAX: usize = 128;
@@ -26,7 +26,7 @@ pub struct CommandLogEntry {
     /// The measured value: either a duration in microseconds or the size of the request or reply in bytes.
     pub measure: u64,
     /// The arguments, truncated and with passwords redacted.
-    pub words: Vec<Vec<u8>>,
+    pub argv: Vec<Vec<u8>>,
     /// Address of the client.
     pub peer: String,
     /// The client's name.
@@ -74,17 +74,17 @@ impl CommandLog {
         (spec, args): (&CommandSpec, &Args<'_>),
         client: &ClientInfo,
     ) {
-        let mut words: Vec<_> =
-            redaction::redacted_args(spec, args).into_iter().take(WORDS_MAX).map(truncate_arg).collect();
-        if args.len() > WORDS_MAX {
-            words.truncate(WORDS_MAX - 1);
-            words.push(format!("... ({} more arguments)", args.len() - WORDS_MAX + 1).into_bytes());
+        let mut argv: Vec<_> =
+            redaction::redacted_args(spec, args).into_iter().take(ARGUMENTS_MAX).map(truncate_arg).collect();
+        if args.len() > ARGUMENTS_MAX {
+            argv.truncate(ARGUMENTS_MAX - 1);
+            argv.push(format!("... ({} more arguments)", args.len() - ARGUMENTS_MAX + 1).into_bytes());
         }
         let (peer, name) = (client.address(), client.name.lock().clone());
         let mut inner = self.inner.lock();
         let id = inner.0;
         inner.0 += 1;
-        inner.1.push_front(CommandLogEntry { id, at_s: time::now_ms() / 1_000, measure, words, peer, name });
+        inner.1.push_front(CommandLogEntry { id, at_s: time::now_ms() / 1_000, measure, argv, peer, name });
         inner.1.truncate(len_max);
     }
 

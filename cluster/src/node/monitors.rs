@@ -53,8 +53,8 @@ impl Monitors {
     }
 
     /// Sends a request to all monitors. `origin` is the client address, or `lua`.
-    pub fn feed(&self, database: Database, origin: &str, words: &[&[u8]]) {
-        let line = format_line(time::now_us(), database, origin, words);
+    pub fn feed(&self, database: Database, origin: &str, argv: &[&[u8]]) {
+        let line = format_line(time::now_us(), database, origin, argv);
         for client in self.clients.read().iter() {
             if client.outbox.push(line.clone()) > UNSENT_BYTES_MAX {
                 tracing::warn!(id = client.id, "disconnecting a slow MONITOR client");
@@ -65,14 +65,14 @@ impl Monitors {
 }
 
 /// Formats a line of MONITOR output, such as `+1700000000.000001 [0 127.0.0.1:5000] "get" "key"`.
-fn format_line(now_us: u64, database: Database, origin: &str, words: &[&[u8]]) -> Bytes {
+fn format_line(now_us: u64, database: Database, origin: &str, argv: &[&[u8]]) -> Bytes {
     let (seconds, micros, database) = (now_us / 1_000_000, now_us % 1_000_000, database.number());
     let mut line = format!("+{seconds}.{micros:06} [{database} {origin}]").into_bytes();
     let mut room = SHOWN_BYTES_MAX;
     // Writing to a Vec cannot fail.
-    for (index, word) in words.iter().enumerate() {
+    for (index, word) in argv.iter().enumerate() {
         if room == 0 {
-            let _ = write!(line, " \"... ({} more arguments)\"", words.len() - index);
+            let _ = write!(line, " \"... ({} more arguments)\"", argv.len() - index);
             break;
         }
         let (shown, rest) = word.split_at(word.len().min(room));

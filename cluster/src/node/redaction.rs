@@ -18,12 +18,12 @@ const SECRET_SETTINGS: [&str; 8] = [
 
 /// Returns a request's arguments with credentials redacted.
 pub fn redacted_args<'a>(spec: &CommandSpec, args: &Args<'a>) -> Vec<&'a [u8]> {
-    let mut words: Vec<_> = args.from(0).collect();
+    let mut argv: Vec<_> = args.from(0).collect();
     if spec.has(flag::SECRET) {
-        let secrets = words.iter_mut().enumerate().filter(|(index, _)| is_secret(spec.name, args, *index));
+        let secrets = argv.iter_mut().enumerate().filter(|(index, _)| is_secret(spec.name, args, *index));
         secrets.for_each(|(_, word)| *word = REDACTED);
     }
-    words
+    argv
 }
 
 /// True if the argument at `index` may be a credential.

@@ -37,7 +37,7 @@ pub struct Feed {
     applied: AtomicU64,
     durable: AtomicU64,
     offset: AtomicU64,
-    heard_ms: AtomicU64,
+    last_received_ms: AtomicU64,
     /// True if the same replica has opened a newer link, in which case acks on this link are ignored.
     replaced: AtomicBool,
     sync_timer: SyncTimer,
@@ -77,7 +77,7 @@ impl Feed {
 
     /// Seconds since the replica's last message.
     pub fn lag_s(&self) -> u64 {
-        time::now_ms().saturating_sub(self.heard_ms.load(Ordering::Relaxed)) / 1_000
+        time::now_ms().saturating_sub(self.last_received_ms.load(Ordering::Relaxed)) / 1_000
     }
 }
 
@@ -147,7 +147,7 @@ impl FeedList {
             self.floor = self.floor.max(first.0);
             if let Some(waiter) = self.waiting.remove(&first) {
                 // The task may have stopped waiting.
-                let _told = waiter.send(());
+                let _sent = waiter.send(());
             }
         }
     }
@@ -167,19 +167,19 @@ impl Feeds {
 struct SaveWaiter<'f> {
     feeds: &'f Feeds,
     key: (u64, u64),
-    told: oneshot::Receiver<()>,
+    receiver: oneshot::Receiver<()>,
 }
 
 impl SaveWaiter<'_> {
     async fn wait(mut self) {
         // The sender always sends before being dropped.
-        let _told = (&mut self.told).await;
+        let _sent = (&mut self.receiver).await;
     }
 }
 
 impl Drop for SaveWaiter<'_> {
     fn drop(&mut self) {
-        if !self.told.is_terminated() {
+        if !self.receiver.is_terminated() {
             self.feeds.list.lock().waiting.remove(&self.key);
         }
     }
@@ -219,7 +219,7 @@ impl FeedGuard<'_> {
         self.feed.applied.store(ack.applied, Ordering::Relaxed);
         self.feed.durable.store(ack.durable, Ordering::Relaxed);
         self.feed.offset.store(ack.offset, Ordering::Relaxed);
-        self.feed.heard_ms.store(time::now_ms(), Ordering::Relaxed);
+        self.feed.last_received_ms.store(time::now_ms(), Ordering::Relaxed);
         self.feeds.notify_waiters();
     }
 }
@@ -243,7 +243,7 @@ impl Feeds {
             applied: AtomicU64::new(0),
             durable: AtomicU64::new(0),
             offset: AtomicU64::new(0),
-            heard_ms: AtomicU64::new(time::now_ms()),
+            last_received_ms: AtomicU64::new(time::now_ms()),
             replaced: AtomicBool::new(false),
         });
         let mut list = self.list.lock();
@@ -301,12 +301,12 @@ impl Feeds {
     pub async fn wait_saved(&self, generation: Generation) {
         let waits = {
             let mut list = self.list.lock();
-            let (sender, told) = oneshot::channel();
+            let (sender, receiver) = oneshot::channel();
             let key = (generation.number(), list.next);
             list.next += 1;
             list.waiting.insert(key, sender);
             list.wake_save_waiters();
-            SaveWaiter { feeds: self, key, told }
+            SaveWaiter { feeds: self, key, receiver }
         };
         waits.wait().await;
     }

@@ -65,9 +65,9 @@ pub struct LinkStatus {
     /// The state of the link.
     pub state: LinkState,
     /// The time of the last message, in Unix milliseconds, or 0 if none has been received.
-    pub heard_ms: u64,
+    pub last_received_ms: u64,
     /// The error from the last attempt, if any.
-    pub trouble: Option<String>,
+    pub last_error: Option<String>,
     /// Set if the primary is a Redis or Valkey server.
     pub foreign: Option<ForeignLink>,
 }
@@ -241,8 +241,10 @@ impl Replication {
     ///
     /// Fails with a message that explains why the import is incomplete.
     pub fn warn_about_incomplete_import(&self) -> Result<(), CommandError> {
-        let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
-        let why = match trouble {
+        let LinkStatus { foreign: Some(link), last_error, .. } = &mut *self.link.lock() else {
+            return Ok(());
+        };
+        let why = match last_error {
             Some(why) if link.has_stopped => why.as_str(),
             _ if link.id.is_empty() => "the snapshot has not been received from the primary yet",
             _ => return Ok(()),

@@ -294,6 +294,6 @@ impl Execution<'_> {
         let link = pool::shared_link(self.node, owner, self.mode, self.origin);
         // If this message is lost, the client stays blocked. That only happens when the slot owner is down,
         // which is detected separately.
-        let _told = link.send(request, Instant::now() + timeout).await;
+        let _sent = link.send(request, Instant::now() + timeout).await;
     }
 }

@@ -67,9 +67,9 @@ pub fn term_token(node: &Node, promotions: u64) -> String {
 /// # Errors
 /// Fails if the node has not been a primary continuously since it issued the token, or if another node issued
 /// the token. Writes from that period may have been lost.
-pub fn validate_token(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
+pub fn validate_token(node: &Node, token: &[u8]) -> Result<u64, CommandError> {
     let promotions = node.replication.promotion_count();
-    if said == term_token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {
+    if token == term_token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {
         return Ok(promotions);
     }
     Err(CommandError::from_static(

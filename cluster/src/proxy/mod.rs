@@ -58,7 +58,7 @@ fn request_timeout(config: &Config) -> Duration {
 /// Sleeps briefly, waking early if slot ownership changes.
 async fn wait_before_retry(changes: &mut watch::Receiver<u64>, deadline: Instant) {
     let until = deadline.min(Instant::now() + Duration::from_millis(AGAIN_MS));
-    let _heard = time::timeout_at(until, changes.changed()).await;
+    let _changed = time::timeout_at(until, changes.changed()).await;
 }
 
 /// Counts forwarded requests.

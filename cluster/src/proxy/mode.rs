@@ -23,8 +23,8 @@ impl SessionMode {
     /// `None` for a new connection.
     pub(super) fn write_requests(self, current: Option<SessionMode>, out: &mut Vec<u8>) -> usize {
         let mut count = 0;
-        let mut add = |words: &[&str]| {
-            write::request(out, words);
+        let mut add = |argv: &[&str]| {
+            write::request(out, argv);
             count += 1;
         };
 

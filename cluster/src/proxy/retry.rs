@@ -74,11 +74,11 @@ impl ForwardBatch {
     /// and are never queued behind a part that must be sent on its own.
     fn group_by_owner(&mut self, owners: &Owners, again: bool) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
-        let mut barred = SlotSet::new();
+        let mut blocked = SlotSet::new();
         let mut moved: BTreeMap<u16, SocketAddr> = BTreeMap::new();
         for (index, part) in self.parts.iter_mut().enumerate().filter(|(_, part)| part.reply.is_none()) {
             let slot = part.slot;
-            if again && barred.contains(slot) {
+            if again && blocked.contains(slot) {
                 continue;
             }
             let (mut to, mut asking) = (moved.get(&slot.number()).copied(), false);
@@ -87,15 +87,15 @@ impl ForwardBatch {
                 Some(Hop::Moved(address)) => to = Some(*moved.entry(slot.number()).or_insert(address)),
                 Some(Hop::Ask(address)) => {
                     (to, asking) = (Some(address), true);
-                    barred.insert(slot);
+                    blocked.insert(slot);
                 }
                 Some(Hop::Alone) => {
-                    barred.insert(slot);
+                    blocked.insert(slot);
                 }
             }
             let Some(to) = to.or_else(|| owner(owners, slot, self.origin.own)) else {
                 "CLUSTERDOWN Hash slot not served".clone_into(&mut part.why);
-                barred.insert(slot);
+                blocked.insert(slot);
                 continue;
             };
             let place = groups.iter().position(|group| group.to == to).unwrap_or_else(|| {

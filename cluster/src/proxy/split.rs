@@ -27,7 +27,7 @@ pub struct Split {
     /// The strategy for merging replies.
     pub kind: MergeStrategy,
     /// Arguments per key: the key itself, plus its value if any.
-    words: usize,
+    argv: usize,
 }
 
 /// The part of a split command that applies to a single slot.
@@ -43,33 +43,33 @@ pub struct SlotRequest {
 impl Split {
     /// Returns the strategy for splitting this command, or `None` if it cannot be split.
     pub fn for_command(spec: &CommandSpec) -> Option<Split> {
-        let (kind, words) = match spec.name {
+        let (kind, argv) = match spec.name {
             "mget" => (MergeStrategy::Values, 1),
             "mset" => (MergeStrategy::Ok, 2),
             "del" | "unlink" | "exists" | "touch" => (MergeStrategy::Sum, 1),
             _ => return None,
         };
-        Some(Split { kind, words })
+        Some(Split { kind, argv })
     }
 
     /// Splits the command into one part per slot. Parts are sorted by slot, and keys keep their original
     /// order within each part. Returns `None` if a key has no value.
     pub fn by_slot(self, args: &Args<'_>) -> Option<Vec<SlotRequest>> {
-        if !(args.len() - 1).is_multiple_of(self.words) {
+        if !(args.len() - 1).is_multiple_of(self.argv) {
             return None;
         }
-        let keys = (args.len() - 1) / self.words;
+        let keys = (args.len() - 1) / self.argv;
         let mut order: Vec<(Slot, usize)> =
-            (0..keys).map(|place| (Slot::for_key(args.at(1 + place * self.words)), place)).collect();
+            (0..keys).map(|place| (Slot::for_key(args.at(1 + place * self.argv)), place)).collect();
         order.sort_by_key(|(slot, _)| slot.number());
         let shares = order.chunk_by(|one, other| one.0 == other.0).map(|same| {
             let places: Vec<usize> = same.iter().map(|(_, place)| *place).collect();
-            let words = places.iter().flat_map(|place| {
-                let first = 1 + place * self.words;
-                (first..first + self.words).map(|index| args.at(index))
+            let argv = places.iter().flat_map(|place| {
+                let first = 1 + place * self.argv;
+                (first..first + self.argv).map(|index| args.at(index))
             });
-            let words: Vec<&[u8]> = std::iter::once(args.at(0)).chain(words).collect();
-            SlotRequest { slot: same[0].0, request: OwnedRequest::from_words(words.into_iter()), places }
+            let argv: Vec<&[u8]> = std::iter::once(args.at(0)).chain(argv).collect();
+            SlotRequest { slot: same[0].0, request: OwnedRequest::from_argv(argv.into_iter()), places }
         });
         Some(shares.collect())
     }
@@ -149,12 +149,12 @@ mod tests {
 
     fn split_line(line: &str) -> Option<Vec<(Vec<String>, Vec<usize>)>> {
         let request =
-            OwnedRequest::from_words(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
+            OwnedRequest::from_argv(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
         let args = request.args();
         let split = Split::for_command(&table::find(args.at(0))?.spec)?;
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
-        let words = |share: &SlotRequest| share.request.args().from(0).map(text).collect();
-        Some(split.by_slot(&args)?.into_iter().map(|share| (words(&share), share.places)).collect())
+        let argv = |share: &SlotRequest| share.request.args().from(0).map(text).collect();
+        Some(split.by_slot(&args)?.into_iter().map(|share| (argv(&share), share.places)).collect())
     }
 
     fn joined(kind: MergeStrategy, parts: &[(&str, &[usize])]) -> String {
@@ -166,11 +166,11 @@ mod tests {
 
     #[test]
     fn groups_keys_by_slot_in_order() {
-        let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        let argv = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
         // `bar` hashes to slot 5061 and `foo` to 12182.
-        let expected = vec![(words("MGET bar x{bar}"), vec![1, 3]), (words("MGET foo foo"), vec![0, 2])];
+        let expected = vec![(argv("MGET bar x{bar}"), vec![1, 3]), (argv("MGET foo foo"), vec![0, 2])];
         assert_eq!(split_line("MGET foo bar foo x{bar}"), Some(expected));
-        let expected = vec![(words("MSET bar 2 bar 4"), vec![1, 3]), (words("MSET foo 1 foo 3"), vec![0, 2])];
+        let expected = vec![(argv("MSET bar 2 bar 4"), vec![1, 3]), (argv("MSET foo 1 foo 3"), vec![0, 2])];
         assert_eq!(split_line("MSET foo 1 bar 2 foo 3 bar 4"), Some(expected));
         assert_eq!(split_line("MSET foo 1 bar"), None);
         assert_eq!(split_line("SINTER foo bar"), None);

@@ -10,16 +10,16 @@ const FRAME_BYTES: usize = 64;
 
 /// A message that is lazily encoded once per protocol version, then shared.
 pub struct EncodedMessage<'m> {
-    words: &'m [&'m [u8]],
+    argv: &'m [&'m [u8]],
     resp2: OnceCell<Bytes>,
     resp3: OnceCell<Bytes>,
 }
 
 impl<'m> EncodedMessage<'m> {
-    /// Creates a message from `words`, whose first element is the message type: `message`, `pmessage` or
+    /// Creates a message from `argv`, whose first element is the message type: `message`, `pmessage` or
     /// `smessage`.
-    pub fn new(words: &'m [&'m [u8]]) -> EncodedMessage<'m> {
-        EncodedMessage { words, resp2: OnceCell::new(), resp3: OnceCell::new() }
+    pub fn new(argv: &'m [&'m [u8]]) -> EncodedMessage<'m> {
+        EncodedMessage { argv, resp2: OnceCell::new(), resp3: OnceCell::new() }
     }
 
     /// Returns the encoding for a protocol version.
@@ -32,10 +32,10 @@ impl<'m> EncodedMessage<'m> {
     }
 
     fn encode(&self, protocol: Protocol) -> Bytes {
-        let content_bytes: usize = self.words.iter().map(|word| word.len()).sum();
+        let content_bytes: usize = self.argv.iter().map(|word| word.len()).sum();
         let mut out = Vec::with_capacity(content_bytes + FRAME_BYTES);
-        write::push(&mut out, protocol, self.words.len());
-        for word in self.words {
+        write::push(&mut out, protocol, self.argv.len());
+        for word in self.argv {
             write::bulk(&mut out, word);
         }
         out.into()
@@ -67,8 +67,8 @@ mod tests {
 
     #[test]
     fn message_is_encoded_once_as_resp2_array_or_resp3_push() {
-        let words: &[&[u8]] = &[b"message", b"c", b"hi"];
-        let message = EncodedMessage::new(words);
+        let argv: &[&[u8]] = &[b"message", b"c", b"hi"];
+        let message = EncodedMessage::new(argv);
         let resp2 = message.bytes(Protocol::Resp2);
         assert_eq!(&resp2[..], b"*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$2\r\nhi\r\n");
         assert_eq!(message.bytes(Protocol::Resp3)[0], b'>');

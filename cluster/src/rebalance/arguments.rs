@@ -34,15 +34,15 @@ impl RebalanceArgs {
     /// # Errors
     /// Returns a user-facing message if the arguments are invalid.
     pub fn parse(
-        words: impl Iterator<Item = String>,
+        args: impl Iterator<Item = String>,
         password: Option<String>,
     ) -> Result<RebalanceArgs, String> {
         let mut arguments = RebalanceArgs { password, ..RebalanceArgs::default() };
-        let mut words = words.peekable();
+        let mut args = args.peekable();
         // As in redis-cli, certificate hostnames are not verified.
         let (mut encryption, mut tls) = (Encryption { any_host: true, ..Encryption::default() }, false);
-        while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} requires a value\n{USAGE}"));
+        while let Some(word) = args.next() {
+            let mut value = || args.next().ok_or_else(|| format!("{word} requires a value\n{USAGE}"));
             match word.as_str() {
                 "--cluster" => arguments.node = parse_address(&value()?)?,
                 "--add" => arguments.added.push(parse_address(&value()?)?),

@@ -21,16 +21,16 @@ pub(super) async fn copy(arguments: &RebalanceArgs, new: &(String, u16)) -> Resu
     let known = list(arguments, new, &["ACL", "USERS"]).await?;
     for line in list(arguments, &arguments.node, &["ACL", "LIST"]).await? {
         // Each line is `user NAME RULE…`.
-        let words: Vec<_> = text(Some(&line))?.split(' ').skip(1).collect();
-        if known.iter().all(|name| name.as_str() != words.first().copied()) {
-            send_command(arguments, new, &[&["ACL", "SETUSER"], &words[..]].concat()).await?;
+        let argv: Vec<_> = text(Some(&line))?.split(' ').skip(1).collect();
+        if known.iter().all(|name| name.as_str() != argv.first().copied()) {
+            send_command(arguments, new, &[&["ACL", "SETUSER"], &argv[..]].concat()).await?;
         }
     }
     Ok(())
 }
 
-async fn list(arguments: &RebalanceArgs, node: &(String, u16), words: &[&str]) -> Result<Vec<Value>, String> {
-    Ok(send_command(arguments, node, words).await?.into_elements().unwrap_or_default())
+async fn list(arguments: &RebalanceArgs, node: &(String, u16), argv: &[&str]) -> Result<Vec<Value>, String> {
+    Ok(send_command(arguments, node, argv).await?.into_elements().unwrap_or_default())
 }
 
 fn text(value: Option<&Value>) -> Result<&str, String> {

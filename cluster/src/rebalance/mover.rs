@@ -83,8 +83,8 @@ impl<'m> SlotMover<'m> {
     async fn migrate(&mut self, step: &SlotMove, slots: &[Slot]) -> Result<(), String> {
         let from = self.source(step);
         let request = migrate_request(&slots.iter().copied().collect(), step.to);
-        let words: Vec<&str> = request.split(' ').collect();
-        send_command(self.arguments, &from, &words).await?;
+        let argv: Vec<&str> = request.split(' ').collect();
+        send_command(self.arguments, &from, &argv).await?;
         let mut failures = 0;
         loop {
             time::sleep(Duration::from_millis(LOOK_MS)).await;

@@ -59,8 +59,8 @@ impl ClusterOverview {
     pub async fn meet(&self, new: &(String, u16)) -> Result<NodeId, String> {
         let id = self.id_of(new).await?;
         let (host, port) = new;
-        let words = ["CLUSTER", "MEET", host, &port.to_string()];
-        send_command(&self.arguments, &self.arguments.node, &words).await.map(|_| id)
+        let argv = ["CLUSTER", "MEET", host, &port.to_string()];
+        send_command(&self.arguments, &self.arguments.node, &argv).await.map(|_| id)
     }
 
     /// Treats a node as an empty primary without adding it to the cluster.
@@ -130,9 +130,9 @@ impl ClusterOverview {
 pub(super) async fn send_command(
     arguments: &RebalanceArgs,
     (host, port): &(String, u16),
-    words: &[&str],
+    argv: &[&str],
 ) -> Result<Value, String> {
-    Ok(arguments.client_config().query_node(&Address::new(host, *port), words).await?)
+    Ok(arguments.client_config().query_node(&Address::new(host, *port), argv).await?)
 }
 
 /// Parses a line of CLUSTER NODES. Returns `None` if the node is not a primary.
@@ -140,8 +140,8 @@ pub(super) async fn send_command(
 /// # Errors
 /// Fails if the line is invalid, or one of its slots is already migrating.
 fn parse_primary(line: &str) -> Result<Option<Primary>, String> {
-    let words: Vec<&str> = line.split_ascii_whitespace().collect();
-    let [id, address, flags, _, _, _, _, _, slots @ ..] = &words[..] else {
+    let argv: Vec<&str> = line.split_ascii_whitespace().collect();
+    let [id, address, flags, _, _, _, _, _, slots @ ..] = &argv[..] else {
         return Err(format!("cannot parse the CLUSTER NODES reply: {line}"));
     };
     let flags: Vec<&str> = flags.split(',').collect();

@@ -73,10 +73,10 @@ impl DigestSender {
         if self.open.is_empty() { self.due.saturating_duration_since(Instant::now()) } else { Duration::MAX }
     }
 
-    /// Appends the next digests if they are due. `told` holds, for each range, the log offset up to which
+    /// Appends the next digests if they are due. `reported` holds, for each range, the log offset up to which
     /// records have been sent to the replica.
-    pub(super) fn step(&mut self, node: &Node, store: &Store, told: &Offsets, output: &mut Vec<u8>) {
-        self.open.retain(|(range, cut)| told[*range] < *cut);
+    pub(super) fn step(&mut self, node: &Node, store: &Store, reported: &Offsets, output: &mut Vec<u8>) {
+        self.open.retain(|(range, cut)| reported[*range] < *cut);
         let began = Instant::now();
         if !self.open.is_empty() || began < self.due {
             return;
@@ -113,7 +113,7 @@ impl DigestSender {
         }
         node.replication.digests.sent.fetch_add(self.open.len() as u64, Ordering::Relaxed);
         // If nothing is being written, the replica already has all records.
-        self.open.retain(|(range, cut)| told[*range] < *cut);
+        self.open.retain(|(range, cut)| reported[*range] < *cut);
         let pace = period * slots / SLOTS as u32;
         self.due = began + pace.max(throttle_delay(began.elapsed(), bytes));
     }

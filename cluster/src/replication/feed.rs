@@ -92,9 +92,9 @@ pub async fn serve(
     }
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
     let (reader, writer) = stream.split();
-    let (tells, told) = mpsc::channel(RANGES);
+    let (digest_sender, digest_receiver) = mpsc::channel(RANGES);
     let sending = async {
-        let mut feed = Feed::new(node, store, writer, repl_timeout, &listed, told);
+        let mut feed = Feed::new(node, store, writer, repl_timeout, &listed, digest_receiver);
         feed.send_plan(&replica).await?;
         feed.full_sync().await?;
         listed.mark_online();
@@ -104,7 +104,7 @@ pub async fn serve(
     tokio::select! {
         biased;
         _ = ended.changed() => Err(FeedError::Ended),
-        result = read_acks(reader, &listed, &tells, repl_timeout) => result,
+        result = read_acks(reader, &listed, &digest_sender, repl_timeout) => result,
         result = sending => result,
     }
 }
@@ -113,7 +113,7 @@ pub async fn serve(
 async fn read_acks(
     mut reader: ReadHalf<'_>,
     listed: &FeedGuard<'_>,
-    tells: &mpsc::Sender<RangeDigests>,
+    digest_sender: &mpsc::Sender<RangeDigests>,
     repl_timeout: Duration,
 ) -> Result<(), FeedError> {
     let mut input = BytesMut::new();
@@ -129,7 +129,7 @@ async fn read_acks(
                     let digests =
                         RangeDigests::decode(kind, &bytes[HEADER_BYTES..]).ok_or(FeedError::Protocol)?;
                     // The channel has room for one message per range.
-                    tells.try_send(digests).map_err(|_| FeedError::Protocol)?;
+                    digest_sender.try_send(digests).map_err(|_| FeedError::Protocol)?;
                 }
             }
         }
@@ -153,11 +153,11 @@ struct Feed<'f> {
     /// Whether the replica is already receiving each range's records.
     active: [bool; RANGES],
     /// Range digests received from the replica.
-    told: mpsc::Receiver<RangeDigests>,
+    digest_receiver: mpsc::Receiver<RangeDigests>,
     /// Sends digests to the replica.
     digest_sender: DigestSender,
     /// Version of the most recent change to the shard's slots that was sent to the replica.
-    told_shard: u64,
+    sent_shard: u64,
     /// Number of ack requests sent to the replica.
     asked: u64,
     /// Frames not yet written to the socket.
@@ -173,7 +173,7 @@ impl<'f> Feed<'f> {
         writer: WriteHalf<'f>,
         repl_timeout: Duration,
         listed: &'f FeedGuard<'f>,
-        told: mpsc::Receiver<RangeDigests>,
+        digest_receiver: mpsc::Receiver<RangeDigests>,
     ) -> Feed<'f> {
         let follower = store.follow();
         let next = *follower.start_offsets();
@@ -186,9 +186,9 @@ impl<'f> Feed<'f> {
             follower,
             next,
             active: [false; RANGES],
-            told,
+            digest_receiver,
             digest_sender: DigestSender::new(),
-            told_shard: 0,
+            sent_shard: 0,
             asked: 0,
             output: Vec::new(),
             slow: false,
@@ -304,11 +304,11 @@ impl<'f> Feed<'f> {
     async fn replica_digests(&mut self, range: usize) -> Result<RangeDigests, FeedError> {
         let until = Instant::now() + self.repl_timeout;
         loop {
-            let (told, follower) = (&mut self.told, &self.follower);
+            let (digest_receiver, follower) = (&mut self.digest_receiver, &self.follower);
             let more = async {
                 tokio::select! {
                     biased;
-                    digests = told.recv() => Ok(digests),
+                    digests = digest_receiver.recv() => Ok(digests),
                     written = follower.wait_for_runs() => written.map(|()| None),
                 }
             };
@@ -336,16 +336,17 @@ impl<'f> Feed<'f> {
     /// Queues the shard's slots if they have changed.
     fn queue_shard_update(&mut self) {
         let change = self.node.replication.feeds.shard_version();
-        if self.told_shard == change {
+        if self.sent_shard == change {
             return;
         }
-        self.told_shard = change;
-        let told = self.node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.shard_slots()));
-        if let Some(told) = told {
+        self.sent_shard = change;
+        let digest_receiver = self.node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.shard_slots()));
+        if let Some(digest_receiver) = digest_receiver {
             PrimaryFrame::Shard {
-                config_epoch: told.config_epoch.0,
-                slots: &told.slots.to_wire(),
-                transfers: extensions::render_transfers(&told.transfers, &told.moves).as_bytes(),
+                config_epoch: digest_receiver.config_epoch.0,
+                slots: &digest_receiver.slots.to_wire(),
+                transfers: extensions::render_transfers(&digest_receiver.transfers, &digest_receiver.moves)
+                    .as_bytes(),
             }
             .encode(&mut self.output);
         }
@@ -389,17 +390,17 @@ impl<'f> Feed<'f> {
             }
             // A requested generation that is still unwritten will be written immediately, then sent.
             let feeds = &self.node.replication.feeds;
-            let (told_shard, asked) = (self.told_shard, self.asked);
-            let told = |wanted: &u64| {
+            let (sent_shard, asked) = (self.sent_shard, self.asked);
+            let digest_receiver = |wanted: &u64| {
                 (*wanted <= wants || *wanted > generation)
-                    && feeds.shard_version() == told_shard
+                    && feeds.shard_version() == sent_shard
                     && feeds.ack_requests() == asked
             };
             let more = async {
                 tokio::select! {
                     biased;
                     written = self.follower.wait_for_runs() => written,
-                    _ = wanted.wait_for(|wanted| !told(wanted)) => Ok(()),
+                    _ = wanted.wait_for(|wanted| !digest_receiver(wanted)) => Ok(()),
                 }
             };
             // Nothing was written. Resend the generation so the replica replies with a heartbeat.

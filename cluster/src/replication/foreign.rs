@@ -126,7 +126,7 @@ impl<'f> Follower<'f> {
         if let Some((position, snapshot)) = full_sync {
             self.replace_dataset(&mut connection, position, snapshot).await?;
         }
-        self.node.replication.link.lock().trouble = None;
+        self.node.replication.link.lock().last_error = None;
         self.import.abandon_transaction();
         // A transaction's bytes are not added to the offset until the transaction is complete.
         let (mut uncounted, mut needed) = (0, 0);
@@ -166,7 +166,8 @@ impl<'f> Follower<'f> {
         let greeted = timeout(patience, handshake::foreign_handshake(node, source)).await;
         let (stream, input) = greeted.map_err(|_| LinkError::Silent)??;
         let now = Instant::now();
-        let mut connection = Connection { node, stream, input, patience, heard_at: now, sent_at: now };
+        let mut connection =
+            Connection { node, stream, input, patience, last_received_at: now, sent_at: now };
         match &self.position {
             Some((id, offset)) => connection.send(&["PSYNC", id, &(offset + 1).to_string()]).await?,
             None => connection.send(&["PSYNC", "?", "-1"]).await?,
@@ -224,7 +225,7 @@ impl<'f> Follower<'f> {
         self.store.mark_complete().map_err(fatal_error)?;
         replication.finish_replace();
         (self.position, self.may_replace) = (Some(position), false);
-        connection.heard_at = Instant::now();
+        connection.last_received_at = Instant::now();
         tracing::info!(keys, "loaded the primary's snapshot");
         Ok(())
     }
@@ -237,10 +238,10 @@ impl<'f> Follower<'f> {
         needed: &mut usize,
     ) -> Result<bool, LinkError> {
         let Some((id, offset)) = &mut self.position else { return Ok(false) };
-        let (mut words, mut asked, mut outcome) = (Vec::new(), false, Ok(()));
+        let (mut arg_ranges, mut asked, mut outcome) = (Vec::new(), false, Ok(()));
         while input.len() >= *needed && outcome.is_ok() {
             *needed = 0;
-            let consumed = match decode(input, &mut words).map_err(fatal_error)? {
+            let consumed = match decode(input, &mut arg_ranges).map_err(fatal_error)? {
                 DecodedRequest::Incomplete { needed: bytes } => {
                     *needed = bytes;
                     break;
@@ -249,9 +250,9 @@ impl<'f> Follower<'f> {
                 DecodedRequest::Inline { .. } => {
                     return Err(fatal_error("the primary sent an invalid command"));
                 }
-                DecodedRequest::Request { consumed } if words.is_empty() => consumed,
+                DecodedRequest::Request { consumed } if arg_ranges.is_empty() => consumed,
                 DecodedRequest::Request { consumed } => {
-                    let args = Args::new(input, &words, &input[..consumed]);
+                    let args = Args::new(input, &arg_ranges, &input[..consumed]);
                     asked |= args.is_keyword(0, "replconf");
                     outcome = self.import.apply_command(args);
                     consumed
@@ -270,16 +271,16 @@ impl<'f> Follower<'f> {
     }
 
     /// Records why a link closed. Repeated errors are logged once.
-    fn record_disconnect(&self, source: &PrimaryAddress, trouble: String, is_final: bool) {
+    fn record_disconnect(&self, source: &PrimaryAddress, last_error: String, is_final: bool) {
         let mut status = self.node.replication.link.lock();
         status.state = LinkState::Connect;
         status.foreign.iter_mut().for_each(|foreign| foreign.has_stopped = is_final);
         if is_final {
-            tracing::error!(primary = %source, "{trouble}");
-        } else if status.trouble.as_ref() != Some(&trouble) {
-            tracing::warn!(primary = %source, error = trouble, "the link to the primary was closed");
+            tracing::error!(primary = %source, "{last_error}");
+        } else if status.last_error.as_ref() != Some(&last_error) {
+            tracing::warn!(primary = %source, error = last_error, "the link to the primary was closed");
         }
-        status.trouble = Some(trouble);
+        status.last_error = Some(last_error);
     }
 }
 
@@ -289,7 +290,7 @@ struct Connection<'c> {
     input: BytesMut,
     /// The `repl-timeout` setting.
     patience: Duration,
-    heard_at: Instant,
+    last_received_at: Instant,
     sent_at: Instant,
 }
 
@@ -297,20 +298,21 @@ impl Connection<'_> {
     /// Reads more input.
     async fn read(&mut self) -> Result<(), LinkError> {
         self.input.reserve(READ_BYTES);
-        let read = time::timeout_at(self.heard_at + self.patience, self.stream.read_buf(&mut self.input));
+        let read =
+            time::timeout_at(self.last_received_at + self.patience, self.stream.read_buf(&mut self.input));
         if read.await.map_err(|_| LinkError::Silent)?? == 0 {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the primary closed the link").into());
         }
-        self.heard_at = Instant::now();
-        self.node.replication.link.lock().heard_ms = time::now_ms();
+        self.last_received_at = Instant::now();
+        self.node.replication.link.lock().last_received_ms = time::now_ms();
         Ok(())
     }
 
     /// Sends a request. If the primary has disconnected, the error is reported only after its remaining
     /// commands have been read.
-    async fn send(&mut self, words: &[&str]) -> Result<(), LinkError> {
+    async fn send(&mut self, arg_ranges: &[&str]) -> Result<(), LinkError> {
         let mut request = Vec::new();
-        write::request(&mut request, words);
+        write::request(&mut request, arg_ranges);
         self.sent_at = Instant::now();
         timeout(self.patience, self.stream.write_all(&request)).await.map(drop).map_err(|_| LinkError::Silent)
     }

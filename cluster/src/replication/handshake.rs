@@ -37,8 +37,8 @@ pub(super) async fn foreign_handshake(
 ) -> Result<(TcpStream, BytesMut), HandshakeError> {
     let (mut stream, mut input) = (connect(node, source).await?, BytesMut::new());
     let port = node.internode_port(node.config().tls.replication).to_string();
-    let words = ["REPLCONF", "listening-port", &port, "capa", "eof", "capa", "psync2"].map(str::as_bytes);
-    send_handshake(node, &mut stream, &mut input, &words).await.map_err(HandshakeError::classify_replsync)?;
+    let argv = ["REPLCONF", "listening-port", &port, "capa", "eof", "capa", "psync2"].map(str::as_bytes);
+    send_handshake(node, &mut stream, &mut input, &argv).await.map_err(HandshakeError::classify_replsync)?;
     // Without this, Valkey uses an older format with no field expiry. Redis does not support the option.
     let mut request = Vec::new();
     write::request(&mut request, &["REPLCONF", "version", "9.0.0"]);
@@ -69,11 +69,11 @@ pub(crate) async fn send_handshake(
     node: &Node,
     stream: &mut TcpStream,
     input: &mut BytesMut,
-    words: &[&[u8]],
+    argv: &[&[u8]],
 ) -> Result<Value, HandshakeError> {
     let mut request = Vec::new();
     let answers = 1 + usize::from(authenticate(node, &mut request));
-    write::request(&mut request, words);
+    write::request(&mut request, argv);
     exchange(stream, input, &request, answers).await
 }
 
@@ -135,10 +135,10 @@ pub(super) async fn request_sync(
     let of_log = node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.log_term()));
     let term = of_log.map_or_else(|| "-1".to_owned(), |term| term.to_string());
     let run = node.bus.as_ref().map_or(0, |bus| bus.read(|engine| engine.run_id().0)).to_string();
-    let words =
+    let argv =
         ["REPLSYNC", &version, &port, &history, &ends, &my_id, &store_id, &term, &run].map(str::as_bytes);
     let mut input = BytesMut::new();
-    let answer = send_handshake(node, &mut stream, &mut input, &words)
+    let answer = send_handshake(node, &mut stream, &mut input, &argv)
         .await
         .map_err(HandshakeError::classify_replsync)?;
     Ok((stream, input, answer.as_str().and_then(parse_sync_reply)))

@@ -146,12 +146,14 @@ pub async fn run(node: Arc<Node>) {
 fn record_disconnect(node: &Node, source: &PrimaryAddress, error: Option<&ConnectionError>) {
     let mut status = node.replication.link.lock();
     status.state = LinkState::Connect;
-    let trouble = error.map(ConnectionError::to_string);
+    let last_error = error.map(ConnectionError::to_string);
     // Log a repeated error only once.
-    if let Some(trouble) = trouble.as_ref().filter(|trouble| status.trouble.as_ref() != Some(trouble)) {
-        tracing::warn!(primary = %source, error = trouble, "the link to the primary was closed");
+    if let Some(last_error) =
+        last_error.as_ref().filter(|last_error| status.last_error.as_ref() != Some(last_error))
+    {
+        tracing::warn!(primary = %source, error = last_error, "the link to the primary was closed");
     }
-    status.trouble = trouble;
+    status.last_error = last_error;
 }
 
 /// Waits for `ms`, or until the role changes.
@@ -193,8 +195,8 @@ async fn open<'l>(
         repl_timeout,
         unsynced: VecDeque::new(),
         unacknowledged: None,
-        told: 0,
-        told_at: Instant::now(),
+        acknowledged: 0,
+        acknowledged_at: Instant::now(),
         quiet_until: Instant::now(),
         write_failed: false,
         wanted: 0,
@@ -216,7 +218,7 @@ async fn open<'l>(
     {
         let mut status = node.replication.link.lock();
         status.state = if intake.is_fully_synced() { LinkState::Connected } else { LinkState::Sync };
-        status.trouble = None;
+        status.last_error = None;
     }
     if intake.is_fully_synced() {
         link.mark_in_sync()?;
@@ -235,10 +237,10 @@ async fn open<'l>(
 fn can_replace_data(
     node: &Node,
     primary: Option<(NodeId, Epoch)>,
-    said: bool,
+    has_announced: bool,
 ) -> Result<bool, ConnectionError> {
     match (&node.bus, primary) {
-        (None, _) => Ok(said),
+        (None, _) => Ok(has_announced),
         (Some(bus), Some((id, term))) => bus
             .read(|engine| engine.is_following(id, term).then(|| engine.can_replace_data(term)))
             .ok_or(ConnectionError::Stranger),
@@ -269,9 +271,9 @@ struct PrimaryLink<'l> {
     /// which the oldest unacknowledged generation was applied.
     unacknowledged: Option<(u64, Instant)>,
     /// The newest generation that the primary has sent.
-    told: u64,
+    acknowledged: u64,
     /// When the last generation arrived.
-    told_at: Instant,
+    acknowledged_at: Instant,
     /// Acks are suppressed until this time unless a client is waiting.
     quiet_until: Instant,
     /// True if the primary has stopped reading. Frames it already sent may still arrive.
@@ -317,7 +319,7 @@ impl PrimaryLink<'_> {
                     None => std::future::pending().await,
                 }
             };
-            let due = (self.told_at + Duration::from_millis(ACK_MS)).max(self.quiet_until);
+            let due = (self.acknowledged_at + Duration::from_millis(ACK_MS)).max(self.quiet_until);
             let due = self.unacknowledged.map(|_| due);
             let frame = tokio::select! {
                 biased;
@@ -380,7 +382,8 @@ impl PrimaryLink<'_> {
                 }
                 self.unsynced.push_back((generation, store.generation()));
                 let (now, stopped) = (Instant::now(), Duration::from_millis(STOPPED_MS));
-                let was_stopped = now.duration_since(std::mem::replace(&mut self.told_at, now)) > stopped;
+                let was_stopped =
+                    now.duration_since(std::mem::replace(&mut self.acknowledged_at, now)) > stopped;
                 if was_stopped && !self.input.is_empty() {
                     self.suppress_acks();
                 }
@@ -388,8 +391,8 @@ impl PrimaryLink<'_> {
                 self.unacknowledged = Some((generation.max(before), since));
                 // Receiving the same generation again means that an ack is requested. If a client is waiting
                 // for durability, send only one ack, once the generation is on disk.
-                let asked = generation <= self.told;
-                self.told = self.told.max(generation);
+                let asked = generation <= self.acknowledged;
+                self.acknowledged = self.acknowledged.max(generation);
                 if !asked && now.duration_since(since) < Duration::from_millis(ACK_MS_MAX) {
                     continue;
                 }
@@ -421,8 +424,8 @@ impl PrimaryLink<'_> {
                 {
                     frames.push((range, self.input.split_to(end).freeze()));
                 }
-                Some(PrimaryFrame::Generation { wanted: told, .. }) => {
-                    wanted = told;
+                Some(PrimaryFrame::Generation { wanted: acknowledged, .. }) => {
+                    wanted = acknowledged;
                     break;
                 }
                 _ => break,
@@ -465,7 +468,7 @@ impl PrimaryLink<'_> {
     ) -> Result<(), ConnectionError> {
         let (Some(bus), Some((primary, _))) = (&self.node.bus, self.primary) else { return Ok(()) };
         let text = std::str::from_utf8(transfers).map_err(|_| ConnectionError::Protocol)?;
-        let mut told = ShardSlots {
+        let mut acknowledged = ShardSlots {
             config_epoch: Epoch(config_epoch.min(EPOCH_MAX)),
             slots: SlotSet::from_wire(slots),
             transfers: Transfers::new(),
@@ -474,18 +477,20 @@ impl PrimaryLink<'_> {
         for line in text.lines().take(TRANSFERS_RECORDED_MAX + 1) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
             if let ["moves", words @ ..] = words.as_slice() {
-                told.moves = extensions::parse_migrations(words).map_err(|_| ConnectionError::Protocol)?;
+                acknowledged.moves =
+                    extensions::parse_migrations(words).map_err(|_| ConnectionError::Protocol)?;
                 continue;
             }
             let (id, transfer) = extensions::parse_transfer(&words).map_err(|_| ConnectionError::Protocol)?;
-            told.transfers.insert(id, transfer);
+            acknowledged.transfers.insert(id, transfer);
         }
-        bus.execute(|engine, _, _| engine.handle_shard_slots(primary, told)).map_err(ConnectionError::Unsaved)
+        bus.execute(|engine, _, _| engine.handle_shard_slots(primary, acknowledged))
+            .map_err(ConnectionError::Unsaved)
     }
 
     fn record_activity(&self, intake: &Ingester<'_>) -> Result<(), ConnectionError> {
         let mut status = self.node.replication.link.lock();
-        status.heard_ms = time::now_ms();
+        status.last_received_ms = time::now_ms();
         if status.state == LinkState::Sync && intake.is_fully_synced() {
             status.state = LinkState::Connected;
             drop(status);

@@ -131,34 +131,34 @@ impl<'b> RequestBatch<'b> {
         session: &mut Session,
         scratch: &mut Scratch,
     ) -> DispatchResult {
-        let Scratch { output, words, prefetch_words, effects, .. } = scratch;
+        let Scratch { output, arg_ranges, prefetch_arg_ranges, effects, .. } = scratch;
         let limits = if session.authenticated {
             RequestLimits { bulk_bytes_max: self.config.bulk_bytes_max, ..RequestLimits::AUTHENTICATED }
         } else {
             RequestLimits::UNAUTHENTICATED
         };
 
-        let (bytes, ran) = match decode_with_limits(&limits, input, words) {
+        let (bytes, ran) = match decode_with_limits(&limits, input, arg_ranges) {
             Ok(DecodedRequest::Incomplete { needed }) => return DispatchResult::Incomplete { needed },
-            Ok(DecodedRequest::Request { consumed }) if words.is_empty() => {
+            Ok(DecodedRequest::Request { consumed }) if arg_ranges.is_empty() => {
                 return DispatchResult::Ran { bytes: consumed };
             }
             Ok(DecodedRequest::Request { consumed }) => {
                 self.last = consumed == input.len();
-                self.prefetch.before_request(&self.node.keyspace, (input, consumed), prefetch_words);
-                let args = Args::new(input, words, &input[..consumed]);
+                self.prefetch.before_request(&self.node.keyspace, (input, consumed), prefetch_arg_ranges);
+                let args = Args::new(input, arg_ranges, &input[..consumed]);
                 (consumed, self.run(args, session, effects, output))
             }
             Ok(DecodedRequest::Inline { line, consumed }) => {
                 self.last = consumed == input.len();
                 let mut buffer = Vec::new();
-                if let Err(error) = inline::split(&input[line], &mut buffer, words) {
+                if let Err(error) = inline::split(&input[line], &mut buffer, arg_ranges) {
                     return protocol_error(output, &error);
                 }
-                if words.is_empty() {
+                if arg_ranges.is_empty() {
                     return DispatchResult::Ran { bytes: consumed };
                 }
-                let args = Args::new(&buffer, words, &[]);
+                let args = Args::new(&buffer, arg_ranges, &[]);
                 if is_http(&args) {
                     return DispatchResult::Close;
                 }

@@ -58,7 +58,7 @@ async fn disconnect_revoked(node: Arc<Node>) {
 
 /// Reloads certificate files when they change.
 async fn reload_certificates(node: Arc<Node>) {
-    let mut trouble = None;
+    let mut last_error = None;
     loop {
         time::sleep(Duration::from_millis(TLS_FILES_LOOK_MS)).await;
         if !node.config().tls.is_enabled() {
@@ -70,12 +70,12 @@ async fn reload_certificates(node: Arc<Node>) {
         match renewed {
             Ok(true) => tracing::info!("reloaded the TLS certificates"),
             // The files may be mid-write. Log a repeated error only once.
-            Err(error) if trouble != now => {
+            Err(error) if last_error != now => {
                 tracing::warn!(%error, "cannot reload the TLS certificates; keeping the old ones")
             }
             _ => {}
         }
-        trouble = now;
+        last_error = now;
     }
 }
 

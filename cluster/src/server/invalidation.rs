@@ -129,8 +129,8 @@ impl Round<'_> {
         let steps = self.open.len().min(self.slots_max);
         let mut requests = Vec::new();
         for slot in self.open.range(..steps) {
-            let words = [&b"DELMATCH"[..], &slot.key, &slot.cursor, &self.invalidation.pattern];
-            write::request(&mut requests, &words);
+            let argv = [&b"DELMATCH"[..], &slot.key, &slot.cursor, &self.invalidation.pattern];
+            write::request(&mut requests, &argv);
         }
         client.send(&requests).await;
 

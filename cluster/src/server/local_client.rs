@@ -87,9 +87,9 @@ impl LocalClient {
     }
 
     /// Runs one command.
-    pub(super) async fn call(&mut self, words: &[&[u8]]) -> Result<Value, CallError> {
+    pub(super) async fn call(&mut self, argv: &[&[u8]]) -> Result<Value, CallError> {
         let mut request = Vec::new();
-        write::request(&mut request, words);
+        write::request(&mut request, argv);
         self.send(&request).await;
         self.read().await
     }

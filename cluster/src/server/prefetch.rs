@@ -46,27 +46,27 @@ impl Prefetch {
         &mut self,
         keyspace: &Keyspace,
         (input, bytes): (&[u8], usize),
-        words: &mut Vec<Range<usize>>,
+        arg_ranges: &mut Vec<Range<usize>>,
     ) {
         if self.left > 1 {
             self.left -= 1;
             self.not_cold >>= 1;
         } else {
             let pays = bytes < input.len() && keyspace.is_large();
-            *self = if pays { prefetch(keyspace, input, words) } else { Prefetch::default() };
+            *self = if pays { prefetch(keyspace, input, arg_ranges) } else { Prefetch::default() };
         }
     }
 }
 
 /// Prefetches memory for the first requests in `input`.
-fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) -> Prefetch {
+fn prefetch(keyspace: &Keyspace, input: &[u8], arg_ranges: &mut Vec<Range<usize>>) -> Prefetch {
     let mut hashes: [Option<(Slot, u64)>; GROUP] = [None; GROUP];
     let (mut count, mut rest) = (0, input);
     for hash in &mut hashes {
-        let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, words) else {
+        let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, arg_ranges) else {
             break;
         };
-        *hash = first_key(&Args::new(rest, words, &[]))
+        *hash = first_key(&Args::new(rest, arg_ranges, &[]))
             .map(|key| (Slot::for_key(key), keyspace.hasher().hash(key)));
         (count, rest) = (count + 1, &rest[consumed..]);
     }
@@ -91,12 +91,12 @@ mod tests {
 
     /// Runs the requests in `input` (all `GET k`) and returns the size of each prefetched group.
     fn prefetch_group_sizes(input: &[u8]) -> Vec<usize> {
-        let (keyspace, mut prefetch, mut words) = (Keyspace::new(1, 0), Prefetch::default(), Vec::new());
+        let (keyspace, mut prefetch, mut arg_ranges) = (Keyspace::new(1, 0), Prefetch::default(), Vec::new());
         let one = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".len();
         let mut groups = Vec::new();
         for start in (0..input.len()).step_by(one) {
             let before = prefetch.left;
-            prefetch.before_request(&keyspace, (&input[start..], one), &mut words);
+            prefetch.before_request(&keyspace, (&input[start..], one), &mut arg_ranges);
             if prefetch.left + 1 != before {
                 groups.push(prefetch.left);
             }
@@ -115,8 +115,8 @@ mod tests {
 
     #[test]
     fn prefetching_stops_at_a_malformed_request() {
-        let (keyspace, mut words) = (Keyspace::new(1, 0), Vec::new());
-        let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut words).left;
+        let (keyspace, mut arg_ranges) = (Keyspace::new(1, 0), Vec::new());
+        let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut arg_ranges).left;
         assert_eq!(count(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*2\r\n$3\r\nGE"), 1);
         assert_eq!(count(b"*1\r\n$4\r\nPING\r\n*1\r\n$5\r\nNOSUC\r\n*0\r\nGET k\r\n"), 3);
         assert_eq!(count(b"*9\r\n$4\r\nMGET\r\n"), 0);

@@ -16,9 +16,9 @@ const KEEP_BYTES_MAX: usize = 1024 * 1024;
 pub(super) struct Scratch {
     pub(super) input: Box<[u8]>,
     pub(super) output: Vec<u8>,
-    pub(super) words: Vec<Range<usize>>,
+    pub(super) arg_ranges: Vec<Range<usize>>,
     /// The next request's arguments, for prefetching.
-    pub(super) prefetch_words: Vec<Range<usize>>,
+    pub(super) prefetch_arg_ranges: Vec<Range<usize>>,
     pub(super) effects: PendingEffects,
 }
 
@@ -27,8 +27,8 @@ impl Scratch {
         Scratch {
             input: vec![0; READ_BYTES].into(),
             output: Vec::with_capacity(READ_BYTES),
-            words: Vec::new(),
-            prefetch_words: Vec::new(),
+            arg_ranges: Vec::new(),
+            prefetch_arg_ranges: Vec::new(),
             effects: PendingEffects::default(),
         }
     }
@@ -44,8 +44,8 @@ impl Scratch {
         if self.output.capacity() > KEEP_BYTES_MAX {
             self.output = Vec::with_capacity(READ_BYTES);
         }
-        if self.words.capacity() > READ_BYTES {
-            self.words = Vec::new();
+        if self.arg_ranges.capacity() > READ_BYTES {
+            self.arg_ranges = Vec::new();
         }
     }
 }

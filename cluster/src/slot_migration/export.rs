@@ -178,8 +178,8 @@ impl Export<'_> {
     async fn send_offer(&mut self, bus: &Bus, deadline: Instant) -> Result<(), ExportError> {
         let (version, id, me) = (VERSION.to_string(), self.job.id.to_string(), bus.my_id().to_string());
         let slots = describe_slots(&self.job.slots, ",");
-        let words = ["SLOTSYNC", &version, &id, &me, &slots].map(str::as_bytes);
-        let greeted = handshake::send_handshake(self.node, &mut self.stream, &mut self.input, &words);
+        let argv = ["SLOTSYNC", &version, &id, &me, &slots].map(str::as_bytes);
+        let greeted = handshake::send_handshake(self.node, &mut self.stream, &mut self.input, &argv);
         timeout_at(deadline, greeted).await.map_err(|_| ExportError::Silent)??;
         Ok(())
     }

@@ -110,7 +110,7 @@ pub async fn serve(
             let mut answer = Vec::new();
             TargetFrame::Refused { why: error.to_string() }.encode(&mut answer);
             // The source may have closed the connection.
-            let _told = timeout(import.repl_timeout, import.stream.write_all(&answer)).await;
+            let _sent = timeout(import.repl_timeout, import.stream.write_all(&answer)).await;
         }
     }
     ended

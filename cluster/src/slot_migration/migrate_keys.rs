@@ -121,9 +121,9 @@ async fn connect(node: &Node, migration: &Migration) -> Result<RespConnection, C
     let auth = [&b"AUTH"[..]].into_iter().chain(target.auth.iter().map(Vec::as_slice)).collect();
     let auth: Option<Vec<&[u8]>> = (!target.auth.is_empty()).then_some(auth);
     let select = (target.database != 0).then(|| vec![&b"SELECT"[..], database.as_bytes()]);
-    for words in [auth, select].into_iter().flatten() {
+    for argv in [auth, select].into_iter().flatten() {
         let mut request = Vec::new();
-        write::request(&mut request, &words);
+        write::request(&mut request, &argv);
         connection.write(&request, deadline).await.map_err(write_error)?;
         if let Value::Error(error) = connection.read(deadline).await.map_err(read_error)? {
             return Err(CommandError::owned(format!("ERR Target instance replied with error: {error}")));
@@ -145,11 +145,11 @@ async fn send(
     for key in in_transit.keys() {
         let name: &[u8] = if migration.asking { b"RESTORE-ASKING" } else { b"RESTORE" };
         let ttl = key.ttl_ms.to_string();
-        let mut words = vec![name, Database::split(&key.key).1, ttl.as_bytes(), &key.dump];
+        let mut argv = vec![name, Database::split(&key.key).1, ttl.as_bytes(), &key.dump];
         if migration.replace {
-            words.push(b"REPLACE");
+            argv.push(b"REPLACE");
         }
-        write::request(&mut request, &words);
+        write::request(&mut request, &argv);
     }
     let durable = node.log.store().is_some() && !migration.copy;
     if durable {

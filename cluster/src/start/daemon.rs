@@ -57,8 +57,9 @@ pub fn notify_service_manager(socket: &OsStr, state: &str) {
         Some(name) => SocketAddr::from_abstract_name(name),
         None => SocketAddr::from_pathname(socket),
     };
-    let told = address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(state.as_bytes(), &address));
-    if let Err(error) = told {
+    let reported =
+        address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(state.as_bytes(), &address));
+    if let Err(error) = reported {
         tracing::warn!(%error, "cannot notify the service manager that the node is {state}");
     }
 }

@@ -11,7 +11,7 @@ const OFFER_EVERY: Duration = Duration::from_millis(20);
 
 /// Grace period for sending the final redirects to waiting clients and the final notifications to other
 /// nodes.
-const LAST_WORDS: Duration = Duration::from_millis(100);
+const FINAL_REPLIES_DELAY: Duration = Duration::from_millis(100);
 
 /// Hands each primary's role over to a replica where possible, taking at most [`HANDOVER_MS`] per primary.
 pub async fn hand_over(nodes: &[RunningNode]) {
@@ -32,6 +32,6 @@ pub async fn hand_over(nodes: &[RunningNode]) {
         }
     }
     if buses.iter().any(|bus| bus.is_replica()) {
-        time::sleep(LAST_WORDS).await;
+        time::sleep(FINAL_REPLIES_DELAY).await;
     }
 }

@@ -231,10 +231,10 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
     };
     let mut files = Vec::new();
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let (mut buffer, mut words) = (Vec::new(), Vec::new());
-        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(error_with_path(&manifest))?;
+        let (mut buffer, mut arg_ranges) = (Vec::new(), Vec::new());
+        inline::split(line.as_bytes(), &mut buffer, &mut arg_ranges).map_err(error_with_path(&manifest))?;
         let value = |name: &[u8]| {
-            let pair = words.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
+            let pair = arg_ranges.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
             std::str::from_utf8(&buffer[pair[1].clone()]).ok()
         };
         match (value(b"file").filter(|name| !name.contains('/')), value(b"type")) {
@@ -267,14 +267,14 @@ fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) 
 
 /// Replays an append-only file. Returns false if it ends mid-command or mid-transaction.
 pub(super) fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, String> {
-    let mut words = Vec::new();
+    let mut arg_ranges = Vec::new();
     while !bytes.is_empty() {
-        let consumed = match decode(bytes, &mut words).map_err(|error| error.to_string())? {
+        let consumed = match decode(bytes, &mut arg_ranges).map_err(|error| error.to_string())? {
             DecodedRequest::Incomplete { .. } => return Ok(false),
             // Annotation from `aof-timestamp-enabled`.
             DecodedRequest::Inline { consumed, .. } if bytes.starts_with(b"#") => consumed,
-            DecodedRequest::Request { consumed } if !words.is_empty() => {
-                import.apply_command(Args::new(bytes, &words, &bytes[..consumed]))?;
+            DecodedRequest::Request { consumed } if !arg_ranges.is_empty() => {
+                import.apply_command(Args::new(bytes, &arg_ranges, &bytes[..consumed]))?;
                 consumed
             }
             _ => return Err(format!("invalid command {} bytes before the end of the file", bytes.len())),

@@ -16,13 +16,13 @@ pub struct Contact {
     pub pong_received: Option<MonotonicTime>,
     /// When the last message of any kind arrived. Heavy traffic can delay pongs, but it also proves that the
     /// peer is alive.
-    pub heard: Option<MonotonicTime>,
+    pub last_received: Option<MonotonicTime>,
     /// The run ID of the process that sent the last message.
     pub run: Option<RunId>,
     /// The address of another process that uses this node ID, recorded when that process was last rejected.
     pub duplicate: Option<Address>,
     /// When the peer announced it was shutting down.
-    pub said_stopping: Option<MonotonicTime>,
+    pub announced_shutdown: Option<MonotonicTime>,
     /// True if the peer is a primary whose last heartbeat described a role from before its election.
     pub has_stale_role: bool,
     /// Set from the end of a handshake until the peer is known to have completed its side too.
@@ -93,6 +93,6 @@ impl Contact {
     /// `None` if no reply is outstanding.
     pub fn unresponsive_ms(&self, now: MonotonicTime) -> Option<u64> {
         let waiting = now.since(self.ping_sent?);
-        Some(self.heard.map_or(waiting, |at| waiting.min(now.since(at))))
+        Some(self.last_received.map_or(waiting, |at| waiting.min(now.since(at))))
     }
 }

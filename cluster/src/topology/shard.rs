@@ -94,12 +94,12 @@ impl Shard {
     /// Records that a primary was elected in this term. If the term is new, discards older votes and returns
     /// true.
     pub fn observe_term(&mut self, term: Epoch) -> bool {
-        let is_news = term > self.term;
-        if is_news {
+        let is_new = term > self.term;
+        if is_new {
             self.term = term;
             self.votes.retain(|_, epoch| *epoch > term);
         }
-        is_news
+        is_new
     }
 
     /// Merges in another node's records.

@@ -99,7 +99,7 @@ impl App {
             });
         let (session, options) = match started {
             Ok(started) => started,
-            Err(words) => return self.window.toast(&to_sentence(&words)),
+            Err(message) => return self.window.toast(&to_sentence(&message)),
         };
         self.commit_input();
         self.hidden.clear();
@@ -297,8 +297,8 @@ impl Panel<Account> {
             let members: Vec<TeamMember> = panel.api.list("/members").await?;
             let known =
                 members.into_iter().find(|it| it.id == own).and_then(|it| it.email).unwrap_or_default();
-            let words = [tr("Your email address"), "", tr("Email"), tr("_Save")];
-            let Some(email) = dialogs::prompt(&panel.window, words, &known).await else { return Ok(()) };
+            let message = [tr("Your email address"), "", tr("Email"), tr("_Save")];
+            let Some(email) = dialogs::prompt(&panel.window, message, &known).await else { return Ok(()) };
             panel.api.send_command(Method::PATCH, &member, json!({ "email": email })).await
         });
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {

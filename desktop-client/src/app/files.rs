@@ -270,9 +270,13 @@ pub(super) async fn confirm_data_loss_near(
     losses.is_empty() || present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
 }
 
-fn show_message(window: &adw::ApplicationWindow, heading: &str, words: &str) {
-    let dialog =
-        adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(words).build();
+fn show_message(window: &adw::ApplicationWindow, heading: &str, message: &str) {
+    let dialog = adw::MessageDialog::builder()
+        .transient_for(window)
+        .modal(true)
+        .heading(heading)
+        .body(message)
+        .build();
     dialog.add_response("close", tr("_Close"));
     dialog.present();
 }
@@ -295,8 +299,8 @@ pub(super) fn spawn_task(
 ) {
     let window = window.clone();
     relm4::spawn_local(async move {
-        if let Err(words) = work(&window).await {
-            show_message(&window, failure, &words);
+        if let Err(message) = work(&window).await {
+            show_message(&window, failure, &message);
         }
     });
 }

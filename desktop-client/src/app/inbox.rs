@@ -11,7 +11,7 @@ use crate::session::changes::ChangeTopic;
 impl App {
     /// Watches for changes until the session ends.
     pub(super) fn watch_inbox(&self, sender: &ComponentSender<App>) {
-        self.window.sidebar.show_team_news(None, Vec::new());
+        self.window.sidebar.show_team_summary(None, Vec::new());
         if !self.server.has_token() {
             return;
         }
@@ -26,7 +26,10 @@ impl App {
                 if let Some(items) = items.filter(|items| known.as_ref() != Some(items))
                     && let Ok(folders) = api.list::<SharedFolder>("/folders").await
                 {
-                    to.emit(AppMsg::TeamNews(items.len(), folders.into_iter().map(|it| it.path).collect()));
+                    to.emit(AppMsg::TeamSummary(
+                        items.len(),
+                        folders.into_iter().map(|it| it.path).collect(),
+                    ));
                     known = Some(items);
                 }
             }

@@ -132,7 +132,7 @@ pub struct App {
 #[derive(Debug)]
 pub enum AppMsg {
     /// The session has events for the window.
-    News,
+    SessionEvents,
     /// Opens a document.
     Open(DocumentId, DocumentKind),
     /// Follows a link in the open document.
@@ -168,7 +168,7 @@ pub enum AppMsg {
     /// Reports that a document was closed or could not be opened because it is in the trash.
     Trashed(DocumentId, TrashStatus),
     /// Reports the number of inbox items and the paths of the shared folders.
-    TeamNews(usize, Vec<String>),
+    TeamSummary(usize, Vec<String>),
     /// Reports that a member has no access to a document.
     AccessDenied(DocumentId),
     /// Shows the documents in a folder.
@@ -215,8 +215,8 @@ impl Component for App {
         let window = MainWindow::build(&root, &sender);
         resume::restore_layout(&root, &window.flap);
         actions::install(&root, &sender);
-        let news = sender.input_sender().clone();
-        relm4::spawn_local(init.wakes.forward(news, |()| AppMsg::News));
+        let events = sender.input_sender().clone();
+        relm4::spawn_local(init.wakes.forward(events, |()| AppMsg::SessionEvents));
         quit_on_sigterm(sender.input_sender().clone());
         let mut app = App {
             session: init.session,
@@ -256,7 +256,7 @@ impl Component for App {
 
     fn update(&mut self, message: AppMsg, sender: ComponentSender<App>, root: &adw::ApplicationWindow) {
         match message {
-            AppMsg::News => self.handle_session_events(&sender),
+            AppMsg::SessionEvents => self.handle_session_events(&sender),
             AppMsg::Open(id, kind) => self.open(id, kind, false, &sender),
             AppMsg::OpenLink(url) => self.open_link(url, root.clone().upcast(), &sender),
             AppMsg::ShowHeading(url) => match &mut self.open {
@@ -287,10 +287,12 @@ impl Component for App {
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Renamed(name) => self.rename_user(name, &sender),
             AppMsg::Trashed(id, status) => self.show_trash_notice(&id, &status, &sender),
-            AppMsg::TeamNews(count, folders) => self.window.sidebar.show_team_news(Some(count), folders),
+            AppMsg::TeamSummary(count, folders) => {
+                self.window.sidebar.show_team_summary(Some(count), folders)
+            }
             AppMsg::AccessDenied(id) => self.offer_access_request(&id, &sender),
             AppMsg::ShowFolder(path) => self.window.sidebar.show_folder(&path),
-            AppMsg::Notice(words) => self.window.toast(&words),
+            AppMsg::Notice(text) => self.window.toast(&text),
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
                 sender.input(AppMsg::ToPage(PageInput::Focus));
@@ -359,8 +361,8 @@ impl App {
         let EventBatch { document, directory, found, created, has_new_copy, unsaved, notices } =
             self.session.take();
         let has_new_rows = directory.is_some() || found.is_some();
-        if let Some(news) = document {
-            self.handle_document_events(news, sender);
+        if let Some(events) = document {
+            self.handle_document_events(events, sender);
         }
         // A hidden page may still hold edits that the session was too busy to accept.
         self.hidden.iter().for_each(|hidden| hidden.page.emit(PageInput::Retry));
@@ -380,8 +382,9 @@ impl App {
             }
             Some(Err(DirectoryError::Unreachable)) => {
                 self.reachable = false;
-                let words = tr!("Can’t connect to {server}. Retrying…", server = self.server.host_and_port());
-                self.window.sidebar.show_error(&words);
+                let message =
+                    tr!("Can’t connect to {server}. Retrying…", server = self.server.host_and_port());
+                self.window.sidebar.show_error(&message);
             }
             Some(Err(error)) => {
                 if matches!(error, DirectoryError::AccessDenied(_)) {
@@ -431,23 +434,23 @@ impl App {
         open.page.emit(PageInput::Updates(updates));
     }
 
-    fn handle_document_events(&mut self, news: DocumentEvents, sender: &ComponentSender<App>) {
-        let Some(open) = self.open.as_mut().filter(|open| open.handle.opening_id == news.opening_id) else {
+    fn handle_document_events(&mut self, events: DocumentEvents, sender: &ComponentSender<App>) {
+        let Some(open) = self.open.as_mut().filter(|open| open.handle.opening_id == events.opening_id) else {
             return;
         };
-        if news.is_stale {
+        if events.is_stale {
             return self.reopen(sender);
         }
-        if !news.updates.is_empty() {
-            open.page.emit(PageInput::Updates(news.updates));
+        if !events.updates.is_empty() {
+            open.page.emit(PageInput::Updates(events.updates));
         }
-        if let Some(list) = news.other_roots {
+        if let Some(list) = events.other_roots {
             self.window.other_roots.show(&list);
             open.other_roots = list;
         }
         let (id, mut is_denied, mut has_new_access) = (open.handle.document.clone(), false, false);
-        if let Some(status) = news.status {
-            is_denied = status.trouble.is_some() && status.trouble != open.status.trouble;
+        if let Some(status) = events.status {
+            is_denied = status.last_error.is_some() && status.last_error != open.status.last_error;
             has_new_access =
                 (&status.access, status.connection) != (&open.status.access, open.status.connection);
             open.page.emit(PageInput::Online(status.connection == ConnectionStatus::Online));
@@ -457,8 +460,8 @@ impl App {
             self.window.show_status(&status);
             open.status = status;
         }
-        let is_first = news.ready && !open.ready;
-        open.ready |= news.ready;
+        let is_first = events.ready && !open.ready;
+        open.ready |= events.ready;
         let editable = open.ready && open.status.can_write();
         if open.editable != editable {
             open.editable = editable;
@@ -470,7 +473,7 @@ impl App {
             open.page.emit(PageInput::Focus);
         }
         open.page.emit(PageInput::Retry);
-        if let Some(peers) = news.peers {
+        if let Some(peers) = events.peers {
             open.peers = peers;
             self.show_peers();
         }
@@ -480,7 +483,7 @@ impl App {
         if is_denied {
             self.check_trash(id.clone(), sender);
         }
-        if let Some(closed) = news.closed {
+        if let Some(closed) = events.closed {
             // No need to notify the user who deleted the document.
             if self.deleting.take_if(|deleted| *deleted == id).is_some() {
                 self.close_page();
@@ -498,16 +501,16 @@ impl App {
         match output {
             PageOutput::TakesKeys if self.is_creating => {}
             PageOutput::TakesKeys => self.window.keys.replay(),
-            PageOutput::Summary(words) => {
-                self.window.status.set_summary(&words);
+            PageOutput::Summary(message) => {
+                self.window.status.set_summary(&message);
                 self.window.comments.mark_changed();
             }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
             PageOutput::Filters(all) => {
                 self.open.iter().for_each(|it| self.memory.save_filters(&it.handle.document, &all))
             }
-            PageOutput::Notice(words) => self.window.toast(&words),
-            PageOutput::Failed(words) => self.close_page_with_message(&words),
+            PageOutput::Notice(message) => self.window.toast(&message),
+            PageOutput::Failed(message) => self.close_page_with_message(&message),
         }
     }
 

@@ -129,10 +129,10 @@ impl App {
         self.show_title();
     }
 
-    pub(super) fn close_page_with_message(&mut self, words: &str) {
+    pub(super) fn close_page_with_message(&mut self, message: &str) {
         self.open = None;
         self.release_closed_pages();
-        self.window.show_closed(words);
+        self.window.show_closed(message);
         self.show_title();
     }
 

@@ -151,8 +151,8 @@ impl App {
                 });
             }
             (DocumentAction::Copy, _) => {
-                let words = [tr("Make a copy"), "", tr("Title"), tr("C_opy")];
-                let answer = dialogs::prompt(root, words, &tr!("Copy of {title}", title));
+                let labels = [tr("Make a copy"), "", tr("Title"), tr("C_opy")];
+                let answer = dialogs::prompt(root, labels, &tr!("Copy of {title}", title));
                 run_after_prompt(answer, sender, async move |title| {
                     let copy: Meta = api
                         .call(Method::POST, &format!("/documents/{name}/copies"), json!({ "title": title }))
@@ -163,8 +163,8 @@ impl App {
             }
             (DocumentAction::Move, _) => {
                 let hint = tr("For example, Projects/2026. Leave blank for no folder.");
-                let words = [tr("Move to folder"), hint, tr("Folder"), tr("_Move")];
-                let answer = dialogs::prompt(root, words, &facts.folder);
+                let labels = [tr("Move to folder"), hint, tr("Folder"), tr("_Move")];
+                let answer = dialogs::prompt(root, labels, &facts.folder);
                 let root = root.clone();
                 run_after_prompt(answer, sender, async move |folder| {
                     let folders: Vec<SharedFolder> = api.list("/folders").await?;

@@ -97,7 +97,7 @@ impl MainWindow {
         let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
         let notices = sender.input_sender().clone();
         let comments =
-            Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
+            Comments::new(&stack, status.clone(), move |message| notices.emit(AppMsg::Notice(message)));
         header.pack_end(&show_if_fits(&comments.button));
         header.pack_end(&show_if_fits(&people.button));
         append_all(&content, &[&comments.flap, &other_roots.banner.revealer, &banner.revealer]);
@@ -174,8 +174,8 @@ impl MainWindow {
         self.leave_page(EMPTY);
     }
 
-    pub(super) fn show_closed(&self, words: &str) {
-        self.closed.set_description(Some(&glib::markup_escape_text(words)));
+    pub(super) fn show_closed(&self, message: &str) {
+        self.closed.set_description(Some(&glib::markup_escape_text(message)));
         self.leave_page(CLOSED);
     }
 
@@ -253,7 +253,7 @@ impl MainWindow {
     pub(super) fn show_status(&self, status: &DocumentStatus) {
         self.status.show(status);
         self.comments.set_status(status);
-        let is_reader = !status.can_write() && status.trouble.is_none();
+        let is_reader = !status.can_write() && status.last_error.is_none();
         let icon = if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" };
         self.banner.icon.set_icon_name(Some(icon));
         self.banner.set_message(status.banner().as_deref());
@@ -281,8 +281,8 @@ impl MainWindow {
         }
     }
 
-    pub(super) fn toast(&self, words: &str) {
-        self.toasts.add_toast(crate::ui::toast(words));
+    pub(super) fn toast(&self, message: &str) {
+        self.toasts.add_toast(crate::ui::toast(message));
     }
 }
 
@@ -348,9 +348,10 @@ fn main_menu(sender: &ComponentSender<App>) -> gtk::MenuButton {
     team.append(Some(tr("Cl_uster")), Some("win.cluster"));
     team.append(Some(tr("Server and a_ccount")), Some("win.account"));
     let look = gio::Menu::new();
-    for (words, target) in [(tr("Follow _system"), "default"), (tr("_Light"), "light"), (tr("Dar_k"), "dark")]
+    for (message, target) in
+        [(tr("Follow _system"), "default"), (tr("_Light"), "light"), (tr("Dar_k"), "dark")]
     {
-        look.append(Some(words), Some(&format!("win.appearance::{target}")));
+        look.append(Some(message), Some(&format!("win.appearance::{target}")));
     }
     let about = gio::Menu::new();
     about.append(Some(tr("_Keyboard shortcuts")), Some("win.shortcuts"));

@@ -53,8 +53,8 @@ mod tests {
         /// Checks that all clients assign the same color to each user, and that no color is reused until the
         /// palette is exhausted.
         #[test]
-        fn user_colors_are_consistent_across_clients(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
-            let people: Vec<Peer> = said.iter().enumerate()
+        fn user_colors_are_consistent_across_clients(announced in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
+            let people: Vec<Peer> = announced.iter().enumerate()
                 .map(|(n, (client, color))| peer(*client, &format!("person {n}"), PALETTE[*color])).collect();
             let mut seen: Vec<BTreeMap<String, String>> = Vec::new();
             for me in 0..people.len() {
@@ -64,7 +64,7 @@ mod tests {
                 let all = others.into_iter().map(|peer| peer.person).chain([own]);
                 seen.push(all.map(|person| (person.name, person.color)).collect());
             }
-            prop_assume!(said.iter().map(|(client, _)| client).collect::<BTreeSet<_>>().len() == said.len());
+            prop_assume!(announced.iter().map(|(client, _)| client).collect::<BTreeSet<_>>().len() == announced.len());
             for other in &seen[1..] {
                 prop_assert_eq!(other, &seen[0]);
             }

@@ -30,12 +30,12 @@ pub(super) async fn connect(
 }
 
 fn untrusted_message(authority: &str, why: &TrustError) -> String {
-    let words = tr!("{authority} is not trusted: {why}.", authority, why = tr_dynamic(&why.to_string()));
+    let message = tr!("{authority} is not trusted: {why}.", authority, why = tr_dynamic(&why.to_string()));
     match why {
         TrustError::Authority => format!(
-            "{words} {}",
+            "{message} {}",
             tr("To trust your own certificate authority, start the app with --tls-ca-cert FILE.")
         ),
-        _ => words,
+        _ => message,
     }
 }

@@ -81,7 +81,7 @@ struct Shared {
     batch: Mutex<Option<EventBatch>>,
     /// Pending events for each page. A hidden page's events are buffered until the page is shown again.
     documents: Mutex<BTreeMap<OpenRequestId, DocumentEvents>>,
-    news: Notify,
+    has_events: Notify,
 }
 
 impl Mailbox {
@@ -101,7 +101,7 @@ impl Mailbox {
         add(batch.get_or_insert_default());
         drop(batch);
         if is_new {
-            self.shared.news.notify_one();
+            self.shared.has_events.notify_one();
         }
     }
 
@@ -109,10 +109,10 @@ impl Mailbox {
     pub fn post_document(&self, opening_id: OpenRequestId, add: impl FnOnce(&mut DocumentEvents)) {
         self.post(|_| {
             let mut documents = self.shared.documents.lock();
-            let news = documents.entry(opening_id).or_default();
-            news.opening_id = opening_id;
-            add(news);
-            merge(&mut news.updates);
+            let has_events = documents.entry(opening_id).or_default();
+            has_events.opening_id = opening_id;
+            add(has_events);
+            merge(&mut has_events.updates);
         });
     }
 
@@ -140,7 +140,7 @@ impl Mailbox {
     pub async fn run_wake_loop(&self, window: impl Fn()) {
         let mut next = Instant::now();
         loop {
-            self.shared.news.notified().await;
+            self.shared.has_events.notified().await;
             sleep_until(next).await;
             next = Instant::now() + BATCH_WAIT;
             window();
@@ -211,14 +211,14 @@ mod tests {
             let mut txn = doc.transact_mut();
             text.push(&mut txn, "x");
             let update = txn.encode_update_v1().into();
-            mailbox.post_document(1, |news| news.updates.push(update));
+            mailbox.post_document(1, |has_events| has_events.updates.push(update));
         }
-        let news = mailbox.take(1).document.unwrap();
-        assert!(news.updates.len() <= BATCH_UPDATES_MAX + 1);
+        let has_events = mailbox.take(1).document.unwrap();
+        assert!(has_events.updates.len() <= BATCH_UPDATES_MAX + 1);
         let copy = Doc::new();
         let shown = copy.get_or_insert_text("content");
         let mut txn = copy.transact_mut();
-        for update in &news.updates {
+        for update in &has_events.updates {
             txn.apply_update(Update::decode_v1(update).unwrap()).unwrap();
         }
         assert_eq!(shown.get_string(&txn).len(), 3 * BATCH_UPDATES_MAX);
@@ -227,11 +227,11 @@ mod tests {
     #[test]
     fn events_are_buffered_until_their_document_is_shown() {
         let mailbox = Mailbox::new();
-        mailbox.post_document(1, |news| news.ready = true);
-        mailbox.post_document(2, |news| news.updates.push(Bytes::from_static(b"b")));
-        mailbox.post_document(1, |news| news.updates.push(Bytes::from_static(b"a")));
-        let news = mailbox.take(2).document.unwrap();
-        assert_eq!((news.opening_id, news.ready, news.updates.len()), (2, false, 1));
+        mailbox.post_document(1, |has_events| has_events.ready = true);
+        mailbox.post_document(2, |has_events| has_events.updates.push(Bytes::from_static(b"b")));
+        mailbox.post_document(1, |has_events| has_events.updates.push(Bytes::from_static(b"a")));
+        let has_events = mailbox.take(2).document.unwrap();
+        assert_eq!((has_events.opening_id, has_events.ready, has_events.updates.len()), (2, false, 1));
         assert_eq!(mailbox.take(1).document.unwrap().updates, ["a"]);
     }
 }

@@ -7,9 +7,9 @@ pub const NEEDS_CONNECTION: &str = msgid("This action isn’t available offline.
 
 /// Translates an error and formats it as a sentence, capitalized and ending in a period. For errors
 /// that have a code, use [`error_message`](super::error_message::error_message) instead.
-pub fn to_sentence(words: &str) -> String {
-    let words = tr_dynamic(words);
-    let mut letters = words.chars();
+pub fn to_sentence(message: &str) -> String {
+    let message = tr_dynamic(message);
+    let mut letters = message.chars();
     let first = letters.next().map(|letter| letter.to_uppercase().to_string()).unwrap_or_default();
     format!("{first}{}.", letters.as_str().trim_end_matches('.'))
 }

@@ -22,8 +22,8 @@ pub struct RoomPresence {
     awareness: Awareness,
     own: ClientId,
     state: Map<String, Value>,
-    unsaid: bool,
-    said_ms: Option<u64>,
+    dirty: bool,
+    sent_ms: Option<u64>,
     changed: bool,
     /// True while the user is viewing another document.
     is_away: bool,
@@ -38,8 +38,8 @@ impl RoomPresence {
             awareness: Awareness::new(),
             own,
             state,
-            unsaid: true,
-            said_ms: None,
+            dirty: true,
+            sent_ms: None,
             changed: false,
             is_away: false,
         }
@@ -49,25 +49,25 @@ impl RoomPresence {
     pub fn set(&mut self, field: &str, value: Value) {
         if self.state.get(field) != Some(&value) {
             self.state.insert(field.to_owned(), value);
-            self.unsaid = true;
+            self.dirty = true;
         }
     }
 
     /// Sets whether the local user is hidden from peers.
     pub fn set_hidden(&mut self, is_away: bool) {
-        self.unsaid |= std::mem::replace(&mut self.is_away, is_away) != is_away;
+        self.dirty |= std::mem::replace(&mut self.is_away, is_away) != is_away;
     }
 
     /// Applies a remote awareness update. Malformed updates are ignored.
     pub fn receive(&mut self, update: &[u8], now_ms: u64) {
         let Ok(changes) = self.awareness.apply(update, Some(self.own), now_ms) else { return };
-        self.unsaid |= changes.updated.contains(&self.own);
+        self.dirty |= changes.updated.contains(&self.own);
         self.changed |= !changes.is_empty();
     }
 
     /// Resends the local state when a peer requests all states.
     pub fn on_query(&mut self) {
-        self.unsaid = true;
+        self.dirty = true;
     }
 
     /// Clears all peers when the connection is lost.
@@ -78,26 +78,26 @@ impl RoomPresence {
         let own = self.awareness.encode(&[self.own]);
         self.awareness = Awareness::new();
         let _ = self.awareness.apply(&own, None, now_ms);
-        self.unsaid = true;
+        self.dirty = true;
     }
 
     /// Removes peers that have timed out, and resends the local state when due.
     pub fn tick(&mut self, now_ms: u64) {
         self.changed |= !self.awareness.expire(Some(self.own), now_ms).is_empty();
-        self.unsaid |= self.awareness.needs_renewal(self.own, now_ms);
+        self.dirty |= self.awareness.needs_renewal(self.own, now_ms);
     }
 
     /// Time of the next [`RoomPresence::message`]. `None` if there is nothing to send.
     pub fn next_message_at_ms(&self) -> Option<u64> {
         let wait = u64::try_from(CARET_WAIT.as_millis()).unwrap_or(u64::MAX);
-        self.unsaid.then(|| self.said_ms.map_or(0, |said| said.saturating_add(wait)))
+        self.dirty.then(|| self.sent_ms.map_or(0, |announced| announced.saturating_add(wait)))
     }
 
     /// The awareness message to send, if one is due. It carries only the latest caret.
     pub fn message(&mut self, now_ms: u64) -> Option<Vec<u8>> {
         self.next_message_at_ms().filter(|due| *due <= now_ms)?;
-        self.unsaid = false;
-        self.said_ms = Some(now_ms);
+        self.dirty = false;
+        self.sent_ms = Some(now_ms);
         if self.is_away {
             return Some(self.leave_message(now_ms));
         }
@@ -107,7 +107,7 @@ impl RoomPresence {
 
     /// The message that tells peers to remove the local state.
     pub fn leave_message(&mut self, now_ms: u64) -> Vec<u8> {
-        self.unsaid = false;
+        self.dirty = false;
         let message = self.awareness.set(self.own, None, now_ms);
         // Awareness entries without a state expire. Keep this one alive, because its clock is needed when the
         // user returns.

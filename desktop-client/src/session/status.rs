@@ -38,7 +38,7 @@ pub struct DocumentStatus {
     /// The user's access to the document.
     pub access: Access,
     /// A message explaining why the server rejects the connection or is not trusted.
-    pub trouble: Option<String>,
+    pub last_error: Option<String>,
 }
 
 /// A label's severity, which determines its icon and color.
@@ -56,7 +56,7 @@ impl Default for DocumentStatus {
     /// The state of a document that was just opened.
     fn default() -> DocumentStatus {
         let (connection, unsaved, progress) = Default::default();
-        let (access, trouble) = (Access::without_auth(), None);
+        let (access, last_error) = (Access::without_auth(), None);
         DocumentStatus {
             connection,
             unsaved,
@@ -65,7 +65,7 @@ impl Default for DocumentStatus {
             kept: true,
             is_unavailable: false,
             access,
-            trouble,
+            last_error,
         }
     }
 }
@@ -82,7 +82,7 @@ impl DocumentStatus {
         let unsaved = || trn!("{count} unsaved change", "{count} unsaved changes", count, count);
         match (self.connection, self.unsaved) {
             (_, 1..) if !self.can_write() => unsaved(),
-            (ConnectionStatus::Offline, 0) if self.trouble.is_some() => tr("Not connected").to_owned(),
+            (ConnectionStatus::Offline, 0) if self.last_error.is_some() => tr("Not connected").to_owned(),
             (ConnectionStatus::Connecting, 0) => tr("Connecting…").to_owned(),
             (ConnectionStatus::Online, 0) if self.progress == SaveProgress::Settled => {
                 tr("All changes saved").to_owned()
@@ -106,10 +106,10 @@ impl DocumentStatus {
     /// The banner text, if any.
     pub fn banner(&self) -> Option<String> {
         if self.is_unavailable {
-            return self.trouble.clone();
+            return self.last_error.clone();
         }
         if !self.can_write() {
-            return Some(match (&self.trouble, self.unsaved) {
+            return Some(match (&self.last_error, self.unsaved) {
                 (Some(why), 0) => why.clone(),
                 (Some(why), _) => format!("{why} {}", tr(COPY)),
                 (None, 0) if self.access.role == AccessRole::Comment => {
@@ -121,7 +121,7 @@ impl DocumentStatus {
                 }
             });
         }
-        if let Some(why) = &self.trouble {
+        if let Some(why) = &self.last_error {
             let kept = tr("Changes are saved on this device and will sync when you reconnect.");
             return Some(if self.kept { format!("{why} {kept}") } else { why.clone() });
         }
@@ -169,15 +169,15 @@ mod tests {
         let wrote = DocumentStatus { unsaved: 2, progress: SaveProgress::UnderWay, ..reads.clone() };
         assert_eq!(wrote.label(), "2 unsaved changes");
         assert!(wrote.banner().unwrap().contains("view-only access to this document. Your latest changes"));
-        let trouble = Some("This link was revoked.".to_owned());
+        let last_error = Some("This link was revoked.".to_owned());
         let ended =
-            DocumentStatus { connection: ConnectionStatus::Offline, trouble: trouble.clone(), ..reads };
-        assert_eq!((ended.label().as_str(), ended.banner()), ("Not connected", trouble.clone()));
+            DocumentStatus { connection: ConnectionStatus::Offline, last_error: last_error.clone(), ..reads };
+        assert_eq!((ended.label().as_str(), ended.banner()), ("Not connected", last_error.clone()));
         let ended = DocumentStatus { unsaved: 1, ..ended };
         assert!(
             ended.banner().unwrap().starts_with("This link was revoked. Your latest changes weren’t saved.")
         );
-        let distrusted = DocumentStatus { trouble, ..status(ConnectionStatus::Offline, 1) };
+        let distrusted = DocumentStatus { last_error, ..status(ConnectionStatus::Offline, 1) };
         assert!(
             distrusted
                 .banner()
@@ -193,11 +193,11 @@ mod tests {
             for unsaved in [0, 1, 2, 1_000] {
                 for progress in [SaveProgress::Settled, SaveProgress::UnderWay, SaveProgress::Late] {
                     let status = DocumentStatus { progress, ..status(connection, unsaved) };
-                    let said = status.label() == "All changes saved";
+                    let matches_expected = status.label() == "All changes saved";
                     let is = connection == ConnectionStatus::Online
                         && unsaved == 0
                         && progress == SaveProgress::Settled;
-                    assert_eq!(said, is, "{status:?}");
+                    assert_eq!(matches_expected, is, "{status:?}");
                 }
             }
         }

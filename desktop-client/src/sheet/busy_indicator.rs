@@ -19,14 +19,14 @@ pub const NOTICE_AFTER: Duration = Duration::from_millis(300);
 pub struct BusyIndicator {
     widget: gtk::Box,
     spinner: gtk::Spinner,
-    words: gtk::Label,
+    caption: gtk::Label,
     opened: Cell<bool>,
 }
 
 impl BusyIndicator {
     /// Creates the indicator for a document that is still loading.
     pub fn opening() -> BusyIndicator {
-        let (spinner, words) = (gtk::Spinner::new(), gtk::Label::new(Some(tr("Opening…"))));
+        let (spinner, caption) = (gtk::Spinner::new(), gtk::Label::new(Some(tr("Opening…"))));
         let widget = gtk::Box::builder()
             .spacing(12)
             .halign(gtk::Align::Center)
@@ -36,8 +36,8 @@ impl BusyIndicator {
             .visible(false)
             .build();
         widget.append(&spinner);
-        widget.append(&words);
-        BusyIndicator { widget, spinner, words, opened: Cell::new(false) }
+        widget.append(&caption);
+        BusyIndicator { widget, spinner, caption, opened: Cell::new(false) }
     }
 
     /// Overlays the indicator on a widget.
@@ -50,7 +50,7 @@ impl BusyIndicator {
     /// Records that the document is now displayed.
     pub fn mark_loaded(&self) {
         self.opened.set(true);
-        self.words.set_label(tr("Working…"));
+        self.caption.set_label(tr("Working…"));
         self.update(false);
     }
 

@@ -57,7 +57,7 @@ pub enum ChartContent {
     /// The rendered image.
     Picture(gdk::Texture),
     /// A message explaining why the image cannot be shown.
-    Words(String),
+    Message(String),
 }
 
 type OnEvent = Box<dyn Fn(ChartEvent)>;
@@ -168,9 +168,9 @@ impl ChartView {
     }
 
     /// Sets the description for assistive technologies.
-    pub fn describe(&self, words: &str) {
+    pub fn describe(&self, message: &str) {
         // See `Grid::describe`.
-        self.set_tooltip_text(Some(words));
+        self.set_tooltip_text(Some(message));
         self.set_has_tooltip(false);
     }
 
@@ -223,8 +223,8 @@ impl ChartView {
         match &*self.imp().content.borrow() {
             ChartContent::Nothing => {}
             ChartContent::Picture(texture) => snapshot.append_texture(texture, &whole),
-            ChartContent::Words(words) => {
-                let layout = self.create_pango_layout(Some(words));
+            ChartContent::Message(message) => {
+                let layout = self.create_pango_layout(Some(message));
                 layout.set_width((size.0 as i32 - 32) * pango::SCALE);
                 layout.set_alignment(pango::Alignment::Center);
                 let top = (size.1 - f64::from(layout.pixel_size().1)) / 2.0 - hidden.1;

@@ -11,7 +11,7 @@ use crate::ui::adaptive::wrap_box;
 #[derive(Debug, Clone)]
 pub struct FilterBar {
     root: gtk::Box,
-    words: gtk::Label,
+    caption: gtk::Label,
     again: gtk::Button,
     all: gtk::Button,
 }
@@ -20,7 +20,7 @@ impl FilterBar {
     /// Creates the bar, initially hidden.
     pub(super) fn new() -> FilterBar {
         let root = gtk::Box::builder().spacing(8).margin_start(12).margin_end(8).visible(false).build();
-        let words =
+        let caption =
             gtk::Label::builder().css_classes(["numeric"]).hexpand(true).xalign(0.0).wrap(true).build();
         let button = |label: &str, hint: &str| {
             let button = gtk::Button::builder().label(label).tooltip_text(hint).use_underline(true).build();
@@ -30,9 +30,9 @@ impl FilterBar {
         };
         let again = button(tr("Re_apply"), tr("Reapply the filter to new and changed rows"));
         let all = button(tr("Show _all rows"), tr("Clear all filter conditions"));
-        root.append(&words);
+        root.append(&caption);
         root.append(&wrap_box([again.clone(), all.clone()]));
-        FilterBar { root, words, again, all }
+        FilterBar { root, caption, again, all }
     }
 
     /// The widget.
@@ -52,6 +52,6 @@ impl FilterBar {
         self.root.set_visible(filter.is_some());
         let Some(&FilterView { shown, all, own, .. }) = filter else { return };
         let whose = if own { tr("filtered just for you") } else { tr("filtered for everyone") };
-        self.words.set_label(&tr!("{shown} of {all} rows, {whose}", shown, all, whose));
+        self.caption.set_label(&tr!("{shown} of {all} rows, {whose}", shown, all, whose));
     }
 }

@@ -70,17 +70,17 @@ pub(super) fn open(
     all.set_active(!matches!(condition, Some(Condition::Values(_))));
     let list = vbox(0, &[&all]);
     let button = |choice: &Choice| {
-        let words = if choice.text.is_empty() { tr("(Blanks)") } else { &choice.text };
-        let button = gtk::CheckButton::with_label(words);
+        let caption = if choice.text.is_empty() { tr("(Blanks)") } else { &choice.text };
+        let button = gtk::CheckButton::with_label(caption);
         button.set_active(choice.chosen);
         list.append(&button);
         (button, choice.value.clone())
     };
     let values: Vec<(gtk::CheckButton, String)> = column.choices.values.iter().map(button).collect();
     if column.choices.has_more {
-        let words = tr("Not all values are shown. Use “Text contains” to find others.");
+        let caption = tr("Not all values are shown. Use “Text contains” to find others.");
         list.append(
-            &gtk::Label::builder().label(words).wrap(true).xalign(0.0).css_classes(["dim-label"]).build(),
+            &gtk::Label::builder().label(caption).wrap(true).xalign(0.0).css_classes(["dim-label"]).build(),
         );
     }
     let search: gtk::Entry = with_accessible_name(tr("Search values"));

@@ -40,8 +40,8 @@ impl FunctionHelp {
     pub fn suggest(&self, names: &[(String, String)], chosen: usize, choose: impl Fn(usize) + 'static) {
         self.root.remove_all();
         let choose = Rc::new(choose);
-        for (at, (name, words)) in names.iter().enumerate() {
-            let row = label(&format!("<b>{}</b>   {}", escape_markup(name), escape_markup(words)));
+        for (at, (name, description)) in names.iter().enumerate() {
+            let row = label(&format!("<b>{}</b>   {}", escape_markup(name), escape_markup(description)));
             if at == chosen {
                 row.add_css_class("chosen");
             }

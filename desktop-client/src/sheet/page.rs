@@ -53,7 +53,7 @@ pub struct SheetPage {
     place: Cell<Option<serde_json::Value>>,
     /// The commands that restore the personal filters when the document is shown.
     pub(crate) filters: Cell<Vec<SavedFilter>>,
-    told_undo: Cell<(bool, bool)>,
+    reported_undo: Cell<(bool, bool)>,
     summing: Rc<Cell<bool>>,
 }
 
@@ -127,7 +127,7 @@ impl Component for SheetPage {
             has_arrived: false,
             place: Cell::new(None),
             filters: Cell::default(),
-            told_undo: Cell::new((false, false)),
+            reported_undo: Cell::new((false, false)),
             summing: Rc::default(),
         };
         ComponentParts { model, widgets: () }
@@ -146,7 +146,7 @@ impl Component for SheetPage {
             PageInput::Find => self.find.open(None),
             PageInput::Place(place) => self.place.set(Some(place)),
             PageInput::Returned => {
-                self.told_undo.take();
+                self.reported_undo.take();
                 self.schedule_summary(&sender);
             }
             PageInput::Arrived => self.has_arrived = true,
@@ -171,16 +171,17 @@ impl Component for SheetPage {
                 self.report_undo_state(&sender);
                 self.schedule_summary(&sender);
             }
-            SheetEvent::Binding(BindingEvent::Message(words)) => {
-                let _ = sender.output(PageOutput::Notice(words));
+            SheetEvent::Binding(BindingEvent::Message(message)) => {
+                let _ = sender.output(PageOutput::Notice(message));
             }
             SheetEvent::Binding(BindingEvent::Filters(all)) => _ = sender.output(PageOutput::Filters(all)),
             SheetEvent::Binding(BindingEvent::Ended) => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
             SheetEvent::Binding(BindingEvent::Failed) => {
-                let words = tr("This spreadsheet has content that this version of RustiDocs can’t display.");
-                let _ = sender.output(PageOutput::Failed(words.into()));
+                let message =
+                    tr("This spreadsheet has content that this version of RustiDocs can’t display.");
+                let _ = sender.output(PageOutput::Failed(message.into()));
             }
         }
     }
@@ -221,7 +222,7 @@ impl SheetPage {
 
     fn report_undo_state(&self, sender: &ComponentSender<Self>) {
         let state = self.binding.undo_state();
-        if self.told_undo.replace(state) != state {
+        if self.reported_undo.replace(state) != state {
             let (can_undo, can_redo) = state;
             let _ = sender.output(PageOutput::UndoState { can_undo, can_redo });
         }

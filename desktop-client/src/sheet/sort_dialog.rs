@@ -112,8 +112,8 @@ impl SortKeyRows {
         col.set_selected(u32::try_from(chosen).unwrap_or(0));
         col.set_hexpand(true);
         direction.set_model(Some(&gtk::StringList::new(&DIRECTIONS.map(tr))));
-        let words = if is_first { tr("Sort by") } else { tr("Then by") };
-        let label = gtk::Label::builder().label(words).xalign(0.0).width_chars(7).build();
+        let text = if is_first { tr("Sort by") } else { tr("Then by") };
+        let label = gtk::Label::builder().label(text).xalign(0.0).width_chars(7).build();
         ellipsize_dropdown(&col);
         ellipsize_dropdown(&direction);
         let row = hbox(6, &[&label, &wrap_box([col.clone(), direction.clone()])]);

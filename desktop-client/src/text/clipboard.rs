@@ -37,8 +37,8 @@ pub(super) fn bind(view: &DocumentView, tools: &Rc<Tools>) {
         let Some((view, input)) = editing.editable_view().zip(editing.input.upgrade()) else { return };
         let (formats, editing) = (view.clipboard().formats(), editing.clone());
         let has_html = formats.contain_mime_type(HTML);
-        let has_words = formats.union_deserialize_types().contains_type(glib::Type::STRING);
-        if has_html && has_words && !is_in_code(&view, &input) {
+        let has_text = formats.union_deserialize_types().contains_type(glib::Type::STRING);
+        if has_html && has_text && !is_in_code(&view, &input) {
             view.stop_signal_emission_by_name("paste-clipboard");
             relm4::spawn_local(async move { editing.show_toast(&paste(&view, &input).await?) });
         }
@@ -104,8 +104,8 @@ async fn paste(view: &DocumentView, input: &BufferBinding) -> Option<String> {
     let marks = [(selected.start, false), (buffer.cursor_position(), true)]
         .map(|(at, is_left)| buffer.create_mark(None, &buffer.iter_at_offset(at), is_left));
     let place = || marks.each_ref().map(|mark| buffer.iter_at_mark(mark));
-    let words = || buffer.text(&place()[0], &place()[1], true);
-    let pasted = words();
+    let text = || buffer.text(&place()[0], &place()[1], true);
+    let pasted = text();
 
     let html = async { read_stream(clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await?.0).await };
     let html = glib::future_with_timeout(CLIPBOARD_DEADLINE, html).await.ok().and_then(Result::ok);
@@ -116,7 +116,7 @@ async fn paste(view: &DocumentView, input: &BufferBinding) -> Option<String> {
     };
     let [start, end] = place();
     let markdown = result.as_ref().and_then(|it| it.markdown.as_ref());
-    if let Some(markdown) = markdown.filter(|_| !pasted.is_empty() && words() == pasted && view.is_editable())
+    if let Some(markdown) = markdown.filter(|_| !pasted.is_empty() && text() == pasted && view.is_editable())
     {
         let [before, after] =
             [start.offset() - 2, end.offset() + 2].map(|at| buffer.iter_at_offset(at.max(0)));

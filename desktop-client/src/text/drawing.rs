@@ -23,7 +23,7 @@ const GAP: f32 = 6.0;
 /// The content of a figure.
 pub(super) enum Figure {
     /// A message explaining why the content cannot be shown.
-    Words(String),
+    Message(String),
     /// An image with its width and height in pixels.
     Picture(gdk::Texture, [f32; 2]),
     Cells(Excerpt),
@@ -47,7 +47,7 @@ pub(super) struct Drawing {
     pub(super) height: f32,
     picture: Option<(gdk::Texture, Rect)>,
     areas: Vec<(Rect, gdk::RGBA)>,
-    words: Vec<(Point, pango::Layout, TextColor)>,
+    labels: Vec<(Point, pango::Layout, TextColor)>,
 }
 
 impl Drawing {
@@ -56,7 +56,7 @@ impl Drawing {
         let (mut drawing, width) = (Drawing::default(), width.max(CELL_WIDTH_MAX));
         let mut caption = Vec::new();
         match figure {
-            Figure::Words(words) => drawing.add_message(view, words, width),
+            Figure::Message(labels) => drawing.add_message(view, labels, width),
             Figure::Contents(headings) if headings.is_empty() => {
                 drawing.add_message(view, tr("Headings you add will appear here."), width);
             }
@@ -91,7 +91,7 @@ impl Drawing {
         snapshot.translate(corner);
         self.picture.iter().for_each(|(texture, area)| snapshot.append_texture(texture, area));
         self.areas.iter().for_each(|(area, color)| snapshot.append_color(color, area));
-        for (place, layout, ink) in &self.words {
+        for (place, layout, ink) in &self.labels {
             let color = match ink {
                 TextColor::Text => style.color(),
                 TextColor::Quiet => style.color().with_alpha(0.6),
@@ -104,7 +104,7 @@ impl Drawing {
 
     /// Returns the index of the heading whose entry is at this offset from the top-left corner.
     pub(super) fn heading_at(&self, x: f32, y: f32) -> Option<usize> {
-        self.words.iter().find_map(|(place, layout, ink)| {
+        self.labels.iter().find_map(|(place, layout, ink)| {
             let (TextColor::Link(heading), (width, height)) = (ink, layout.pixel_size()) else { return None };
             let area = Rect::new(place.x(), place.y(), width as f32, height as f32);
             area.contains_point(&Point::new(x, y)).then_some(*heading)
@@ -114,22 +114,26 @@ impl Drawing {
     fn add_line(&mut self, x: f32, layout: pango::Layout, ink: TextColor) {
         let top = self.height;
         self.height += layout.pixel_size().1 as f32;
-        self.words.push((Point::new(x, top), layout, ink));
+        self.labels.push((Point::new(x, top), layout, ink));
     }
 
-    fn add_message(&mut self, view: &gtk::Widget, words: &str, width: i32) {
+    fn add_message(&mut self, view: &gtk::Widget, labels: &str, width: i32) {
         self.height = PADDING[1];
-        self.add_line(PADDING[0], layout(view, words, width - 2 * PADDING[0] as i32, None), TextColor::Quiet);
+        self.add_line(
+            PADDING[0],
+            layout(view, labels, width - 2 * PADDING[0] as i32, None),
+            TextColor::Quiet,
+        );
         self.height += PADDING[1];
         self.areas.push((Rect::new(0.0, 0.0, width as f32, self.height), SHADE));
     }
 
     fn add_table_of_contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
         let top = headings.iter().map(|(level, _)| *level).min().unwrap_or(1);
-        for (number, (level, words)) in headings.iter().enumerate() {
+        for (number, (level, labels)) in headings.iter().enumerate() {
             let x = PADDING[0] + f32::from(level - top) * LEVEL_INDENT;
             self.height += 3.0;
-            self.add_line(x, layout(view, words, width - x as i32, None), TextColor::Link(number));
+            self.add_line(x, layout(view, labels, width - x as i32, None), TextColor::Link(number));
         }
         self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
     }
@@ -162,7 +166,7 @@ impl Drawing {
                     Align::Right => free,
                 };
                 height = height.max(layout.pixel_size().1);
-                self.words.push((
+                self.labels.push((
                     Point::new(sides[0] + PADDING[0] + before, self.height + PADDING[1]),
                     layout,
                     TextColor::Text,
@@ -177,8 +181,8 @@ impl Drawing {
 }
 
 /// Lays out text wrapped at `width` pixels.
-fn layout(view: &gtk::Widget, words: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
-    let layout = view.create_pango_layout(Some(&words.replace('\0', "\u{FFFD}")));
+fn layout(view: &gtk::Widget, labels: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
+    let layout = view.create_pango_layout(Some(&labels.replace('\0', "\u{FFFD}")));
     let attributes = pango::AttrList::new();
     look.into_iter().for_each(|look| attributes.insert(look));
     layout.set_attributes(Some(&attributes));

@@ -73,10 +73,10 @@ impl EditHandle {
     }
 
     /// Shows a toast.
-    pub(super) fn show_toast(&self, words: &str) -> Option<adw::Toast> {
+    pub(super) fn show_toast(&self, message: &str) -> Option<adw::Toast> {
         let toasts: adw::ToastOverlay =
             self.view.upgrade()?.ancestor(adw::ToastOverlay::static_type()).and_downcast()?;
-        let toast = adw::Toast::new(&glib::markup_escape_text(words));
+        let toast = adw::Toast::new(&glib::markup_escape_text(message));
         // Use normal priority. High-priority toasts have crashed the app on libadwaita 1.2.
         toasts.add_toast(toast.clone());
         Some(toast)

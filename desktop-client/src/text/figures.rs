@@ -124,7 +124,7 @@ impl Figures {
     pub(super) fn drawing(&self, subject: FigureSource, width: i32) -> Rc<Drawing> {
         let mut known = self.known.borrow_mut();
         let known = known.entry(subject).or_insert_with(|| CachedFigure {
-            figure: Figure::Words(tr("Loading…").into()),
+            figure: Figure::Message(tr("Loading…").into()),
             answer: Bytes::new(),
             is_stale: false,
             is_near: true,
@@ -206,7 +206,7 @@ impl Figures {
             self.is_edited.set(false);
             let text = self.input.text();
             let headings = gio::spawn_blocking(move || outline(&text.to_string())).await.unwrap_or_default();
-            let headings: Vec<_> = headings.into_iter().map(|it| (it.level, it.words)).collect();
+            let headings: Vec<_> = headings.into_iter().map(|it| (it.level, it.title)).collect();
             let answer = Bytes::from(format!("{headings:?}"));
             return Ok((answer != before).then_some((answer, Figure::Contents(headings))));
         };
@@ -230,7 +230,7 @@ impl Figures {
             unpacked.map(|(pixels, size)| Figure::Picture(pixels.texture(), resize(size)))
         };
         let figure = figure
-            .unwrap_or_else(|| Figure::Words(tr("This content can’t be displayed on your system.").into()));
+            .unwrap_or_else(|| Figure::Message(tr("This content can’t be displayed on your system.").into()));
         // Images are never refetched.
         Ok(Some((if is_picture { Bytes::new() } else { answer }, figure)))
     }
@@ -253,9 +253,9 @@ impl Figures {
             Err(_) if is_stale => None,
             Err(DirectoryError::AccessDenied(_)) if !is_picture => Some((
                 Bytes::new(),
-                Figure::Words(tr("You don’t have access to the linked spreadsheet.").into()),
+                Figure::Message(tr("You don’t have access to the linked spreadsheet.").into()),
             )),
-            Err(error) => Some((Bytes::new(), Figure::Words(error.to_string()))),
+            Err(error) => Some((Bytes::new(), Figure::Message(error.to_string()))),
         };
         if new.is_some() || known.is_stale != is_stale {
             (known.is_stale, known.drawing) = (is_stale, None);
@@ -271,13 +271,14 @@ impl Figures {
 /// Decodes an image, limiting it to the screen resolution. Returns the image with its width and height.
 fn decode_image(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let (loader, factor) = (PixbufLoader::new(), Rc::new(Cell::new(1.0)));
-    let (told, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
+    let (reported, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
     loader.connect_size_prepared(move |loader, width, height| {
         // Use the shorter and longer sides, because a photo may be rotated after decoding.
         let (short, long) = (width.min(height) as f32, width.max(height) as f32);
         let fit = (COLUMN_WIDTH_MAX as f32 / short).min(2.0 * PICTURE_HEIGHT_MAX as f32 / long).min(1.0);
-        told.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });
-        let [width, height] = [width, height].map(|side| ((side as f32 * told.get()).round() as i32).max(1));
+        reported.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });
+        let [width, height] =
+            [width, height].map(|side| ((side as f32 * reported.get()).round() as i32).max(1));
         loader.set_size(width, height);
     });
     let written = loader.write(file);

@@ -51,9 +51,9 @@ struct TextSearch {
 impl TextSearch {
     fn handle_event(&self, event: FindEvent) {
         match event {
-            FindEvent::Words(words) => {
+            FindEvent::Query(query) => {
                 self.context.set_highlight(true);
-                self.settings.set_search_text(Some(words.as_str()).filter(|words| !words.is_empty()));
+                self.settings.set_search_text(Some(query.as_str()).filter(|query| !query.is_empty()));
                 self.go_to_match(true, true);
             }
             FindEvent::Next => self.go_to_match(true, false),
@@ -111,12 +111,12 @@ impl TextSearch {
     fn show_count(&self) {
         let selected = self.view.buffer().selection_bounds();
         let place = selected.map_or(0, |(start, end)| self.context.occurrence_position(&start, &end));
-        let words = match (self.settings.search_text(), place, self.context.occurrences_count()) {
+        let query = match (self.settings.search_text(), place, self.context.occurrences_count()) {
             (None, ..) | (_, _, ..0) => String::new(),
             (_, _, 0) => tr("No matches").to_owned(),
             (_, 1.., count) => tr!("{place} of {count}", place, count),
             (_, _, count) => trn!("{count} match", "{count} matches", count, count),
         };
-        self.found.set_label(&words);
+        self.found.set_label(&query);
     }
 }

@@ -150,7 +150,7 @@ async fn upload(editing: &EditHandle, (stream, ref name): FileSource) -> Result<
     let bytes = async { read_stream(stream.await?).await }.await.map_err(|error| error.to_string())?;
     let explain = |bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string()));
     let mut path = format!("{}/pictures", document_path(editing.handle.document.as_str()));
-    let (stored, words) = if name.is_empty() || DocumentImage::media_type_for_name(name).is_some() {
+    let (stored, text) = if name.is_empty() || DocumentImage::media_type_for_name(name).is_some() {
         (
             DocumentImage::from_bytes(&bytes).map_err(explain)?.name,
             name.rsplit_once('.').unwrap_or_default().0,
@@ -161,5 +161,5 @@ async fn upload(editing: &EditHandle, (stream, ref name): FileSource) -> Result<
         (attachment_name(name, &bytes), name.as_str())
     };
     let sent = editing.handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.into())).await;
-    sent.map(|_| Embed::Picture(stored).markdown(words)).map_err(|error| error.to_string())
+    sent.map(|_| Embed::Picture(stored).markdown(text)).map_err(|error| error.to_string())
 }

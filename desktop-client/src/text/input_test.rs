@@ -15,7 +15,7 @@ struct Fixture {
     input: Rc<BufferBinding>,
     sent: SentCommands,
     ben: TextDocument,
-    unheard: Vec<Bytes>,
+    undelivered: Vec<Bytes>,
     edited: Rc<Cell<usize>>,
 }
 
@@ -29,7 +29,7 @@ impl Fixture {
         let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle, move || {
             counted.set(counted.get() + 1)
         });
-        Fixture { buffer, input, sent, ben: TextDocument::new(2).unwrap(), unheard: Vec::new(), edited }
+        Fixture { buffer, input, sent, ben: TextDocument::new(2).unwrap(), undelivered: Vec::new(), edited }
     }
 
     fn insert_text(&self, at: i32, text: &str) {
@@ -42,11 +42,11 @@ impl Fixture {
     }
 
     fn remote_splice(&mut self, at: usize, deleted: usize, inserted: &str) {
-        self.unheard.extend(self.ben.splice(at, deleted, inserted, 0).unwrap().map(Bytes::from));
+        self.undelivered.extend(self.ben.splice(at, deleted, inserted, 0).unwrap().map(Bytes::from));
     }
 
     fn sync_from_ben(&mut self) {
-        self.input.receive(&std::mem::take(&mut self.unheard));
+        self.input.receive(&std::mem::take(&mut self.undelivered));
     }
 
     /// Delivers Ana's edits to Ben. Returns the number of edits.

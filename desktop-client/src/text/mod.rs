@@ -107,7 +107,7 @@ pub struct TextPage {
     peers: Vec<Peer>,
     /// True while a word count update is scheduled.
     counting: Rc<Cell<bool>>,
-    told_undo: Cell<(bool, bool)>,
+    reported_undo: Cell<(bool, bool)>,
 }
 
 /// The page's internal messages.
@@ -178,7 +178,7 @@ impl Component for TextPage {
             is_online: false,
             peers: Vec::new(),
             counting: Rc::default(),
-            told_undo: Cell::new((false, false)),
+            reported_undo: Cell::new((false, false)),
         };
         clipboard::bind(&model.view, &model.tools);
         model.schedule_count(&sender);
@@ -225,7 +225,7 @@ impl Component for TextPage {
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
             PageInput::Find => self.find.open(self.selected_text().as_deref()),
             PageInput::Returned => {
-                self.told_undo.take();
+                self.reported_undo.take();
                 self.schedule_count(&sender);
             }
             PageInput::Arrived => self.has_arrived = true,
@@ -238,12 +238,13 @@ impl Component for TextPage {
         }
         self.report_undo_state(&sender);
         if self.input.take_duplicate_flag() {
-            let words = tr("Simultaneous edits may have duplicated a table row or column. Check the table.");
-            let _ = sender.output(PageOutput::Notice(words.into()));
+            let message =
+                tr("Simultaneous edits may have duplicated a table row or column. Check the table.");
+            let _ = sender.output(PageOutput::Notice(message.into()));
         }
         if self.input.has_failed() {
-            let words = tr("This document has content that this version of RustiDocs can’t display.");
-            let _ = sender.output(PageOutput::Failed(words.into()));
+            let message = tr("This document has content that this version of RustiDocs can’t display.");
+            let _ = sender.output(PageOutput::Failed(message.into()));
         }
     }
 
@@ -254,9 +255,9 @@ impl Component for TextPage {
             }
             TextEvent::Changed => {
                 if self.input.take_too_long_flag() {
-                    let words =
+                    let message =
                         tr("Couldn’t insert the text because it would exceed the document size limit.");
-                    let _ = sender.output(PageOutput::Notice(words.into()));
+                    let _ = sender.output(PageOutput::Notice(message.into()));
                 }
                 self.publish_caret();
                 self.report_undo_state(&sender);
@@ -352,7 +353,7 @@ impl TextPage {
 
     fn report_undo_state(&self, sender: &ComponentSender<Self>) {
         let state = if self.editable { self.input.undo_state() } else { (false, false) };
-        if self.told_undo.replace(state) != state {
+        if self.reported_undo.replace(state) != state {
             let (can_undo, can_redo) = state;
             let _ = sender.output(PageOutput::UndoState { can_undo, can_redo });
         }

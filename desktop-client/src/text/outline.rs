@@ -22,7 +22,7 @@ pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
     // the text.
     let mut marks = Vec::new();
     for heading in outline(&text.to_string()) {
-        let label = row_label(heading.words);
+        let label = row_label(heading.title);
         label.set_margin_start(i32::from(heading.level - 1) * LEVEL_INDENT);
         list.append(&label);
         let start = buffer.iter_at_offset(text.byte_to_scalar(heading.at) as i32);

@@ -52,14 +52,14 @@ impl DocumentView {
         let scroller = scrolled(self);
         let (own, outer) = (gtk::Adjustment::default(), scroller.vadjustment());
         let outer_weak = outer.downgrade();
-        let tell = move |own: &gtk::Adjustment| {
+        let report = move |own: &gtk::Adjustment| {
             let Some(outer) = outer_weak.upgrade() else { return };
             let (step, page) = (own.step_increment(), own.page_increment());
             outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
         };
         self.correct_scroll_anchoring(&own);
-        own.connect_changed(tell.clone());
-        own.connect_value_changed(tell);
+        own.connect_changed(report.clone());
+        own.connect_value_changed(report);
         self.set_vadjustment(Some(&own));
         outer.connect_value_changed(move |outer| own.set_value(outer.value()));
         scroller

@@ -42,8 +42,8 @@ pub fn ellipsize_dropdown(choice: &gtk::DropDown) {
     let factory = gtk::SignalListItemFactory::new();
     factory.connect_bind(|_, item| {
         let Some(item) = item.downcast_ref::<gtk::ListItem>() else { return };
-        let words = item.item().and_downcast::<gtk::StringObject>().map(|it| it.string()).unwrap_or_default();
-        let label = gtk::Label::builder().label(words).xalign(0.0).ellipsize(pango::EllipsizeMode::End);
+        let text = item.item().and_downcast::<gtk::StringObject>().map(|it| it.string()).unwrap_or_default();
+        let label = gtk::Label::builder().label(text).xalign(0.0).ellipsize(pango::EllipsizeMode::End);
         item.set_child(Some(&label.width_chars(5).build()));
     });
     choice.set_list_factory(choice.factory().as_ref());

@@ -34,22 +34,22 @@ impl Banner {
             .child(&row)
             .build();
         revealer.set_visible(false);
-        let words = label.clone();
+        let text = label.clone();
         revealer.connect_child_revealed_notify(move |revealer| {
             if !revealer.is_child_revealed() && !revealer.reveals_child() {
                 revealer.set_visible(false);
-                words.set_label("");
+                text.set_label("");
             }
         });
         Banner { revealer, icon, label, inner }
     }
 
     /// Shows the given message, or hides the banner if there is no message.
-    pub fn set_message(&self, words: Option<&str>) {
-        if let Some(words) = words {
-            self.label.set_label(words);
+    pub fn set_message(&self, text: Option<&str>) {
+        if let Some(text) = text {
+            self.label.set_label(text);
             self.revealer.set_visible(true);
         }
-        self.revealer.set_reveal_child(words.is_some());
+        self.revealer.set_reveal_child(text.is_some());
     }
 }

@@ -103,9 +103,9 @@ fn avatar(person: &Collaborator) -> gtk::Label {
     disc
 }
 
-fn row(person: &Collaborator, words: &str) -> gtk::ListBoxRow {
-    let content = hbox(10, &[&avatar(person), &gtk::Label::builder().label(words).xalign(0.0).build()]);
-    let row: gtk::ListBoxRow = with_accessible_name(words);
+fn row(person: &Collaborator, label: &str) -> gtk::ListBoxRow {
+    let content = hbox(10, &[&avatar(person), &gtk::Label::builder().label(label).xalign(0.0).build()]);
+    let row: gtk::ListBoxRow = with_accessible_name(label);
     row.set_child(Some(&content));
     row.set_activatable(false);
     row

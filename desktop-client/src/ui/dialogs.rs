@@ -52,11 +52,11 @@ pub fn prompt(
 /// A dialog's response. `None` if the user cancels.
 pub type DialogResponse<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
 
-/// Creates a dialog whose default response is [`YES`]. `words` contains the heading, the body text and the
+/// Creates a dialog whose default response is [`YES`]. `labels` contains the heading, the body text and the
 /// button label.
-pub fn question_dialog(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> adw::MessageDialog {
-    let dialog = message_dialog(window, words[0], words[1]);
-    dialog.add_response(YES, words[2]);
+pub fn question_dialog(window: &impl IsA<gtk::Window>, labels: [&str; 3]) -> adw::MessageDialog {
+    let dialog = message_dialog(window, labels[0], labels[1]);
+    dialog.add_response(YES, labels[2]);
     dialog.set_response_appearance(YES, adw::ResponseAppearance::Suggested);
     dialog.set_default_response(Some(YES));
     dialog
@@ -65,10 +65,10 @@ pub fn question_dialog(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> adw:
 /// Creates a [`question_dialog`] that contains `form`.
 pub fn form_dialog(
     window: &impl IsA<gtk::Window>,
-    words: [&str; 3],
+    labels: [&str; 3],
     form: &impl IsA<gtk::Widget>,
 ) -> adw::MessageDialog {
-    let dialog = question_dialog(window, words);
+    let dialog = question_dialog(window, labels);
     dialog.set_extra_child(Some(form));
     dialog
 }
@@ -104,10 +104,10 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
     });
 }
 
-/// Asks the user to confirm a destructive action. `words` contains the heading, the body text and the button
+/// Asks the user to confirm a destructive action. `labels` contains the heading, the body text and the button
 /// label.
-pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
-    let dialog = question_dialog(window, words);
+pub fn confirm(window: &impl IsA<gtk::Window>, labels: [&str; 3]) -> DialogResponse<()> {
+    let dialog = question_dialog(window, labels);
     dialog.set_response_appearance(YES, adw::ResponseAppearance::Destructive);
     dialog.set_default_response(Some("cancel"));
     present(&dialog, || ())
@@ -179,17 +179,18 @@ fn reflow_as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
     let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
     let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];
     while let Some(widget) = waiting.pop() {
-        let words = |name| widget.property::<Option<String>>(name).unwrap_or_default();
+        let labels = |name| widget.property::<Option<String>>(name).unwrap_or_default();
         if widget.is::<gtk::ShortcutsGroup>() {
-            group = adw::PreferencesGroup::builder().title(glib::markup_escape_text(&words("title"))).build();
+            group =
+                adw::PreferencesGroup::builder().title(glib::markup_escape_text(&labels("title"))).build();
             page.add(&group);
         } else if widget.is::<gtk::ShortcutsShortcut>()
             && widget.ancestor(gtk::ShortcutsGroup::static_type()).is_some()
         {
-            let keys: Vec<_> = (words("accelerator").split(' ').filter_map(gtk::accelerator_parse))
+            let keys: Vec<_> = (labels("accelerator").split(' ').filter_map(gtk::accelerator_parse))
                 .map(|(key, modifiers)| gtk::accelerator_get_label(key, modifiers))
                 .collect();
-            group.add(&row(&words("title"), &keys.join(", "), []));
+            group.add(&row(&labels("title"), &keys.join(", "), []));
         }
         waiting.extend(std::iter::successors(widget.last_child(), WidgetExt::prev_sibling));
     }

@@ -11,7 +11,7 @@ use crate::i18n::tr;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FindEvent {
     /// Searches for this text from the current position. An empty string clears the search.
-    Words(String),
+    Query(String),
     /// Moves to the next match.
     Next,
     /// Moves to the previous match.
@@ -48,7 +48,7 @@ impl FindBar {
     /// reference to the bar.
     pub fn connect_event(&self, on_event: impl Fn(FindEvent) + Clone + 'static) {
         let report = on_event.clone();
-        self.entry.connect_search_changed(move |entry| report(FindEvent::Words(entry.text().into())));
+        self.entry.connect_search_changed(move |entry| report(FindEvent::Query(entry.text().into())));
         self.entry.connect_next_match(reporting(FindEvent::Next, on_event.clone()));
         self.entry.connect_activate(reporting(FindEvent::Next, on_event.clone()));
         self.entry.connect_previous_match(reporting(FindEvent::Previous, on_event.clone()));
@@ -73,10 +73,10 @@ impl FindBar {
     }
 
     /// Opens the bar, optionally prefilled. Closing the bar clears its text.
-    pub fn open(&self, words: Option<&str>) {
+    pub fn open(&self, query: Option<&str>) {
         self.bar.set_search_mode(true);
-        if let Some(words) = words.filter(|words| !words.is_empty() && !words.contains('\n')) {
-            self.entry.set_text(words);
+        if let Some(query) = query.filter(|query| !query.is_empty() && !query.contains('\n')) {
+            self.entry.set_text(query);
         }
         self.entry.grab_focus();
         self.entry.select_region(0, -1);

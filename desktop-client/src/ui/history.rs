@@ -257,8 +257,8 @@ impl Panel<HistoryDialog> {
         } else {
             format!("<span alpha='60%'> · {}</span>", tr("Revert…"))
         };
-        let words = format!("<span color='{color}'>●</span> {name}{offer}");
-        button.set_child(Some(&gtk::Label::builder().use_markup(true).wrap(true).label(words).build()));
+        let label = format!("<span color='{color}'>●</span> {name}{offer}");
+        button.set_child(Some(&gtk::Label::builder().use_markup(true).wrap(true).label(label).build()));
         button.set_sensitive(!offer.is_empty());
         button.set_halign(gtk::Align::Start);
         button

@@ -67,6 +67,6 @@ pub const NAME_SHOWN: Duration = Duration::from_secs(4);
 const TOAST_S: u32 = 15;
 
 /// Creates a toast that shows plain text.
-pub(crate) fn toast(words: &str) -> adw::Toast {
-    adw::Toast::builder().title(glib::markup_escape_text(words)).timeout(TOAST_S).build()
+pub(crate) fn toast(message: &str) -> adw::Toast {
+    adw::Toast::builder().title(glib::markup_escape_text(message)).timeout(TOAST_S).build()
 }

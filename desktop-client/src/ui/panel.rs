@@ -158,13 +158,13 @@ pub fn row(title: &str, facts: &str, controls: impl IntoIterator<Item = gtk::Wid
 
 /// Creates a form row for picking one of these choices. Read it with [`selected_value`].
 pub fn choice_row<T>(title: &str, choices: &[(T, &'static str)]) -> adw::ComboRow {
-    let words = gtk::StringList::new(&choices.iter().map(|it| tr(it.1)).collect::<Vec<_>>());
-    adw::ComboRow::builder().title(title).model(&words).build()
+    let labels = gtk::StringList::new(&choices.iter().map(|it| tr(it.1)).collect::<Vec<_>>());
+    adw::ComboRow::builder().title(title).model(&labels).build()
 }
 
 /// Translates the choices' labels.
 pub fn translated_choices<T, const N: usize>(choices: [(T, &'static str); N]) -> [(T, &'static str); N] {
-    choices.map(|(choice, words)| (choice, tr(words)))
+    choices.map(|(choice, labels)| (choice, tr(labels)))
 }
 
 /// Returns a form row's selected value.
@@ -174,7 +174,7 @@ pub fn selected_value<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T 
 
 /// Returns the label for a value.
 pub fn label_for<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
-    choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, words)| tr(words))
+    choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, labels)| tr(labels))
 }
 
 /// Returns a form row's text, unless it is empty.

@@ -245,12 +245,12 @@ impl Panel<ShareDialog> {
     async fn sharing(self: &Rc<Self>) -> Result<Option<Sharing>, DirectoryError> {
         let folders: Vec<SharedFolder> = self.api.list("/folders").await?;
         let [above, below] = &self.parts.notices;
-        let notice = |words: &str, label: &str, method: Method, body: Value| {
+        let notice = |message: &str, label: &str, method: Method, body: Value| {
             let button = self.button(label, label, async move |panel| {
                 panel.api.send_command(method.clone(), &panel.path(), body.clone()).await?;
                 Box::pin(panel.load_members()).await
             });
-            row(words, "", [button.upcast()])
+            row(message, "", [button.upcast()])
         };
         let sharing = if self.parts.is_folder {
             let own = folders.into_iter().find(|it| path_segment(&it.path) == self.parts.id);

@@ -51,7 +51,7 @@ pub struct Sidebar {
     shared: RefCell<Vec<String>>,
     stack: gtk::Stack,
     /// Placeholder for an empty list, such as "No documents yet".
-    words: gtk::Label,
+    caption: gtk::Label,
     scroller: gtk::ScrolledWindow,
     /// Placeholder shown when the search hides all rows.
     not_found: gtk::Label,
@@ -92,7 +92,7 @@ impl Sidebar {
             .build();
         let scroller = scrolled(&list);
         // Stays empty until the list has loaded, since we do not yet know whether there are any documents.
-        let words = gtk::Label::builder()
+        let caption = gtk::Label::builder()
             .css_classes(["dim-label", "sidebar-words"])
             .justify(gtk::Justification::Center)
             .wrap(true)
@@ -101,10 +101,10 @@ impl Sidebar {
         let not_found = gtk::Label::builder().css_classes(["dim-label", "sidebar-words"]).wrap(true).build();
         list.set_placeholder(Some(&not_found));
         let stack = gtk::Stack::new();
-        stack.add_named(&words, Some("words"));
+        stack.add_named(&caption, Some("words"));
         stack.add_named(&scroller, Some("list"));
         let views: gtk::DropDown = with_accessible_name(tr("View"));
-        views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, words)| tr(words)))));
+        views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, caption)| tr(caption)))));
         views.add_css_class("sidebar-search");
         views.set_visible(false);
         let button =
@@ -123,9 +123,9 @@ impl Sidebar {
         let sign_in = button(tr("Sign in…"), "win.account");
         sign_in.add_css_class("sidebar-sign-in");
         // Shown while the list cannot be loaded.
-        words
+        caption
             .bind_property("label", &sign_in, "visible")
-            .transform_to(|_, words: String| Some(!words.is_empty() && words != tr(NO_DOCUMENTS)))
+            .transform_to(|_, caption: String| Some(!caption.is_empty() && caption != tr(NO_DOCUMENTS)))
             .sync_create()
             .build();
         let truncated = gtk::Label::builder()
@@ -171,7 +171,7 @@ impl Sidebar {
             inbox,
             shared: RefCell::default(),
             stack,
-            words,
+            caption,
             scroller,
             not_found,
             truncated,
@@ -206,7 +206,7 @@ impl Sidebar {
     }
 
     /// Shows a member's shared folders and the number of items in their inbox. Other users have no inbox.
-    pub fn show_team_news(&self, inbox: Option<usize>, folders: Vec<String>) {
+    pub fn show_team_summary(&self, inbox: Option<usize>, folders: Vec<String>) {
         self.share_folder.set_visible(inbox.is_some());
         self.inbox.set_visible(inbox.is_some());
         match inbox.filter(|count| *count > 0) {
@@ -265,7 +265,7 @@ impl Sidebar {
             Ok(entries) => {
                 self.not_found.set_label(&match asked.search.as_str() {
                     "" => tr("No documents found.").to_owned(),
-                    words => tr!("No results for “{words}”.", words),
+                    query => tr!("No results for “{query}”.", query),
                 });
                 self.found.replace((asked, entries));
                 self.draw(open);
@@ -318,7 +318,7 @@ impl Sidebar {
         self.list.invalidate_filter();
         self.list.invalidate_sort();
         let has_some = !self.rows.borrow().is_empty();
-        self.words.set_label(if has_some { "" } else { tr(NO_DOCUMENTS) });
+        self.caption.set_label(if has_some { "" } else { tr(NO_DOCUMENTS) });
         self.stack.set_visible_child_name(if has_some { "list" } else { "words" });
         self.search.set_visible(has_some);
         let is_filtered = current_filter(&self.search, &self.views) != ListFilter::default();
@@ -331,7 +331,7 @@ impl Sidebar {
     pub fn show_error(&self, why: &str) {
         if self.rows.borrow().is_empty() {
             self.search.set_visible(false);
-            self.words.set_label(why);
+            self.caption.set_label(why);
         }
     }
 
@@ -398,7 +398,7 @@ fn sort_and_filter(
 /// Fills in a row's details and builds its menu.
 fn populate_row(row: Row) -> Row {
     let (about, target) = (&row.entry.facts, row.entry.id.as_str().to_variant());
-    let words = match &about.excerpt {
+    let caption = match &about.excerpt {
         _ if about.damaged => tr("Corrupted on the server").to_owned(),
         _ if about.quarantined => tr("Access needs review").to_owned(),
         Some(excerpt) => excerpt.clone(),
@@ -408,11 +408,11 @@ fn populate_row(row: Row) -> Row {
     row.time.set_label(&local_time(about.modified, if is_this_year { "%-d %b" } else { "%-d %b %Y" }));
     row.time.set_tooltip_text(Some(&format_date_time(about.modified)));
     row.time.set_visible(about.modified > 0 && about.excerpt.is_none());
-    row.facts.set_label(&words);
-    row.facts.set_tooltip_text(Some(&words));
-    row.facts.set_visible(!words.is_empty());
+    row.facts.set_label(&caption);
+    row.facts.set_tooltip_text(Some(&caption));
+    row.facts.set_visible(!caption.is_empty());
     let (menu, role) = (gio::Menu::new(), about.role.unwrap_or(AccessRole::Admin));
-    for (words, action, is_offered) in [
+    for (caption, action, is_offered) in [
         (if about.starred { tr("Remove _star") } else { tr("Add _star") }, "win.star", about.role.is_some()),
         (tr("Make a _copy…"), "win.copy", about.role.is_some()),
         (tr("_Move to folder…"), "win.move", about.role >= Some(AccessRole::Write)),
@@ -420,7 +420,7 @@ fn populate_row(row: Row) -> Row {
         (tr("_Delete…"), "win.delete", role == AccessRole::Admin),
     ] {
         if is_offered {
-            let item = gio::MenuItem::new(Some(words), None);
+            let item = gio::MenuItem::new(Some(caption), None);
             item.set_action_and_target_value(Some(action), Some(&target));
             menu.append_item(&item);
         }

@@ -49,8 +49,8 @@ pub(crate) fn run_on_display(body: impl FnOnce()) {
         .env("GDK_DEBUG", "gl-disable")
         .output()
         .expect("the test subprocess starts");
-    let words = String::from_utf8_lossy(&output.stdout);
-    assert!(words.contains("1 passed"), "{words}\n{}", String::from_utf8_lossy(&output.stderr));
+    let message = String::from_utf8_lossy(&output.stdout);
+    assert!(message.contains("1 passed"), "{message}\n{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Runs the GTK main loop until `done` returns true.

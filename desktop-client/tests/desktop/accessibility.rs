@@ -108,13 +108,15 @@ impl AccessibilityTree {
     }
 
     /// Returns true if a widget shows this text.
-    pub(crate) fn has_text(&self, words: &str) -> bool {
-        self.things.iter().any(|thing| thing.name == words || thing.text.as_deref() == Some(words))
+    pub(crate) fn has_text(&self, description: &str) -> bool {
+        self.things
+            .iter()
+            .any(|thing| thing.name == description || thing.text.as_deref() == Some(description))
     }
 
     /// Returns true if a widget has this description.
-    pub(crate) fn has_description(&self, words: &str) -> bool {
-        self.things.iter().any(|thing| thing.description == words)
+    pub(crate) fn has_description(&self, description: &str) -> bool {
+        self.things.iter().any(|thing| thing.description == description)
     }
 
     fn tab(&self, name: &str) -> Option<&AccessibleNode> {

@@ -40,9 +40,9 @@ fn collaboratively_edited_budget_has_correct_totals() {
         ana.press(&["Return"]);
     }
     // Ben totals the bills on a separate sheet. He clicks "+", types a formula, and selects Ana's cells.
-    ben.wait_for("Ana is on her last row", |sight| sight.has_description("A1: 2026-02-01; Ana at A6"));
+    ben.wait_for("Ana is on her last row", |screen| screen.has_description("A1: 2026-02-01; Ana at A6"));
     ben.click("Add sheet");
-    ben.wait_for("Ben's sheet is active", |sight| sight.is_active_tab("Sheet2"));
+    ben.wait_for("Ben's sheet is active", |screen| screen.is_active_tab("Sheet2"));
     ben.type_text("Income");
     ben.press(&["Tab"]);
     ben.type_text("$2,500.00");
@@ -50,7 +50,7 @@ fn collaboratively_edited_budget_has_correct_totals() {
     ben.press(&["Return", "Right"]);
     ben.type_text("=SUM(");
     ben.click("Sheet1");
-    ben.wait_for("Ana's sheet is active", |sight| sight.is_active_tab("Sheet1"));
+    ben.wait_for("Ana's sheet is active", |screen| screen.is_active_tab("Sheet1"));
     ben.drag("Sheet", cell_center(3, 1), cell_center(3, 5));
     ben.type_text(")");
     ben.press(&["Return"]);
@@ -61,21 +61,23 @@ fn collaboratively_edited_budget_has_correct_totals() {
     ben.press(&["Return"]);
     ben.type_text("=");
     ben.click("Sheet1");
-    ben.wait_for("Ana's sheet is active", |sight| sight.is_active_tab("Sheet1"));
+    ben.wait_for("Ana's sheet is active", |screen| screen.is_active_tab("Sheet1"));
     ben.drag("Sheet", cell_center(1, 5), cell_center(1, 5));
     ben.type_text("-");
     ben.drag("Sheet", cell_center(1, 1), cell_center(1, 1));
     ben.press(&["Return"]);
-    ben.wait_for("Ben's sheet is active", |sight| sight.is_active_tab("Sheet2"));
+    ben.wait_for("Ben's sheet is active", |screen| screen.is_active_tab("Sheet2"));
 
     let shows = |window: &AppWindow, cell: &str, value: &str, typed: &str| {
         window.go_to(cell);
-        window.wait_for(&format!("{value} in {cell}"), |sight| {
-            sight.sheet().is_some_and(|words| words.split(';').next() == Some(&format!("{cell}: {value}")))
-                && sight.entry("Formula bar").as_deref() == Some(typed)
+        window.wait_for(&format!("{value} in {cell}"), |screen| {
+            screen
+                .sheet()
+                .is_some_and(|description| description.split(';').next() == Some(&format!("{cell}: {value}")))
+                && screen.entry("Formula bar").as_deref() == Some(typed)
         });
     };
-    ana.wait_for("Ben's sheet appears", |sight| sight.has_tab("Sheet2"));
+    ana.wait_for("Ben's sheet appears", |screen| screen.has_tab("Sheet2"));
     ana.press(&["ctrl+Next"]);
     for window in [&ana, &ben] {
         shows(window, "B2", "$1,602.16", "=SUM(Sheet1!C1:C5)");
@@ -100,7 +102,7 @@ fn collaboratively_edited_budget_has_correct_totals() {
 
     // Ana starts a shopping list, and searches it.
     ana.press(&["shift+F11"]);
-    ana.wait_for("Ana's new sheet is active", |sight| sight.is_active_tab("Sheet3"));
+    ana.wait_for("Ana's new sheet is active", |screen| screen.is_active_tab("Sheet3"));
     for item in ["pine nuts", "Walnuts"] {
         ana.type_text(item);
         ana.press(&["Return"]);

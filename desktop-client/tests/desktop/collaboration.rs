@@ -50,17 +50,17 @@ fn type_concurrently_with_two_browsers(desktop: &Desktop, ana: &AppWindow) {
             && words.len() == 15
             && words.iter().zip("aaaaabbbbbccccc".chars()).all(|(word, by)| word.starts_with(by))
     };
-    let seen = ana.wait_for("all words appear", |sight| sight.text().is_some_and(|text| expected(&text)));
+    let seen = ana.wait_for("all words appear", |screen| screen.text().is_some_and(|text| expected(&text)));
     pages.call("showText", json!({ "text": seen.text() }));
-    ana.wait_for("Ben and Cleo are listed", |sight| {
-        sight.has_description("Ben and Cleo are here") || sight.has_description("Cleo and Ben are here")
+    ana.wait_for("Ben and Cleo are listed", |screen| {
+        screen.has_description("Ben and Cleo are here") || screen.has_description("Cleo and Ben are here")
     });
     assert_eq!(pages.call("faults", json!({})), json!([]));
 }
 
 fn take_turns_and_undo(ana: &AppWindow, ben: &AppWindow) {
-    ana.wait_for("Ben is here", |sight| sight.has_description("Ben is here"));
-    ben.wait_for("Ana is here", |sight| sight.has_description("Ana is here"));
+    ana.wait_for("Ben is here", |screen| screen.has_description("Ben is here"));
+    ben.wait_for("Ana is here", |screen| screen.has_description("Ana is here"));
     ana.type_text("The garden");
     ben.wait_for_text("The garden");
     ben.press(&["ctrl+End"]);
@@ -99,8 +99,8 @@ fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
     ana.wait_for_text("one café");
     ben.wait_for_text("one café");
     ana.press(&["ctrl+z"]);
-    ben.wait_for("a composed character is undone in one step", |sight| {
-        sight.text().is_some_and(|text| !text.contains('é') && text.starts_with("one "))
+    ben.wait_for("a composed character is undone in one step", |screen| {
+        screen.text().is_some_and(|text| !text.contains('é') && text.starts_with("one "))
     });
 }
 

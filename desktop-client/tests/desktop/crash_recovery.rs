@@ -51,8 +51,8 @@ fn edits_are_recovered_after_killing_everything() {
         let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
         let clerk = desktop.sheet(CLERK, "ledger");
         for window in &windows {
-            window.wait_for("every user's text appears", |sight| {
-                seen.iter().all(|seen| contains_all(sight, &seen.kept))
+            window.wait_for("every user's text appears", |screen| {
+                seen.iter().all(|seen| contains_all(screen, &seen.kept))
             });
             window.wait_for_label("All changes saved");
         }
@@ -82,8 +82,8 @@ fn edits_are_recovered_after_killing_everything() {
     }
     let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
     for window in &windows {
-        window.wait_for("every user's text appears", |sight| {
-            seen.iter().all(|seen| contains_all(sight, &seen.kept))
+        window.wait_for("every user's text appears", |screen| {
+            seen.iter().all(|seen| contains_all(screen, &seen.kept))
         });
         window.wait_for_label("All changes saved");
     }
@@ -97,13 +97,13 @@ fn edits_are_recovered_after_killing_everything() {
 /// word.
 fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for (place, (window, person)) in windows.iter().zip(PEOPLE).enumerate() {
-        window.wait_for("every user's text appears", |sight| {
-            seen.iter().all(|seen| contains_all(sight, &seen.kept))
+        window.wait_for("every user's text appears", |screen| {
+            seen.iter().all(|seen| contains_all(screen, &seen.kept))
         });
         window.press(&["ctrl+End"]);
         let burst: BTreeSet<String> = (0..BURST).map(|number| word(person, round, number)).collect();
         window.type_text(&burst.iter().map(|word| format!("{word} ")).collect::<String>());
-        window.wait_for("the burst of text appears", |sight| contains_all(sight, &burst));
+        window.wait_for("the burst of text appears", |screen| contains_all(screen, &burst));
         // The status label is checked after the words appear, so it confirms that they are saved.
         window.wait_for_label("All changes saved");
         seen[place].saved.extend(burst.iter().cloned());
@@ -120,14 +120,14 @@ fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String
     for number in 0..BURST {
         let word = word(CLERK, round, number);
         clerk.type_text(&word);
-        clerk.wait_for("the cell's text appears", |sight| {
-            sight.entry("Formula bar").as_deref() == Some(&word)
+        clerk.wait_for("the cell's text appears", |screen| {
+            screen.entry("Formula bar").as_deref() == Some(&word)
         });
         clerk.press(&["Return"]);
         filled.insert(word);
     }
     let next = format!("{column}{}: empty", BURST + 1);
-    clerk.wait_for("the next cell is active", |sight| sight.sheet().as_deref() == Some(&next));
+    clerk.wait_for("the next cell is active", |screen| screen.sheet().as_deref() == Some(&next));
     clerk.wait_for_label("All changes saved");
 }
 
@@ -142,14 +142,15 @@ fn read(desktop: &Desktop, document: &str) -> String {
 /// earlier words have been passed to the journal.
 fn observe_typing(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for ((window, seen), person) in windows.iter().zip(seen).zip(PEOPLE) {
-        let typed = |sight: &AccessibilityTree| {
-            let text = sight.text().unwrap_or_default();
+        let typed = |screen: &AccessibilityTree| {
+            let text = screen.text().unwrap_or_default();
             let words = (0..BURST + WORDS_MAX).map(|number| word(person, round, number));
             words.filter(|word| text.contains(word.as_str())).collect::<BTreeSet<_>>()
         };
-        let words = typed(&window.wait_for("more words appear", |sight| !typed(sight).is_subset(&seen.kept)));
+        let words =
+            typed(&window.wait_for("more words appear", |screen| !typed(screen).is_subset(&seen.kept)));
         seen.kept.extend(words);
-        window.wait_for("another word appears", |sight| !typed(sight).is_subset(&seen.kept));
+        window.wait_for("another word appears", |screen| !typed(screen).is_subset(&seen.kept));
     }
 }
 
@@ -222,6 +223,6 @@ fn missing_words<'a>(text: &str, words: &'a BTreeSet<String>) -> Vec<&'a String>
     words.iter().filter(|word| !text.contains(word.as_str())).collect()
 }
 
-fn contains_all(sight: &AccessibilityTree, words: &BTreeSet<String>) -> bool {
-    sight.text().is_some_and(|text| missing_words(&text, words).is_empty())
+fn contains_all(screen: &AccessibilityTree, words: &BTreeSet<String>) -> bool {
+    screen.text().is_some_and(|text| missing_words(&text, words).is_empty())
 }

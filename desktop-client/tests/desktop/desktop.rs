@@ -213,11 +213,11 @@ impl AppWindow {
     fn area(&self, name: &str) -> [i32; 4] {
         // A new widget is listed before it has been laid out.
         let mut last = None;
-        let sight = self.poll_until(name, &[name], |sight| {
-            let area = sight.area(name).filter(|[.., width, height]| *width > 0 && *height > 0);
+        let screen = self.poll_until(name, &[name], |screen| {
+            let area = screen.area(name).filter(|[.., width, height]| *width > 0 && *height > 0);
             std::mem::replace(&mut last, area) == area && area.is_some()
         });
-        sight.area(name).expect("the widget has bounds")
+        screen.area(name).expect("the widget has bounds")
     }
 
     /// Waits until the window satisfies the predicate. On timeout, panics with the last observed state.
@@ -241,8 +241,8 @@ impl AppWindow {
         let deadline = Instant::now() + wait::TIMEOUT;
         while Instant::now() < deadline {
             match self.reader.lock().read_tree(measured) {
-                Some(sight) if wanted(&sight) => return sight,
-                sight => last = sight.or(last),
+                Some(screen) if wanted(&screen) => return screen,
+                screen => last = screen.or(last),
             }
             std::thread::sleep(pause);
             pause = LOOK_PAUSE.1.min(pause * 2);
@@ -253,19 +253,19 @@ impl AppWindow {
     /// Waits until the text view has this text.
     #[track_caller]
     pub(crate) fn wait_for_text(&self, text: &str) {
-        self.wait_for(&format!("the text {text:?}"), |sight| sight.text().as_deref() == Some(text));
+        self.wait_for(&format!("the text {text:?}"), |screen| screen.text().as_deref() == Some(text));
     }
 
     /// Waits until the grid has this [description](AccessibilityTree::sheet).
     #[track_caller]
     pub(crate) fn wait_for_sheet(&self, description: &str) {
-        self.wait_for(description, |sight| sight.sheet().as_deref() == Some(description));
+        self.wait_for(description, |screen| screen.sheet().as_deref() == Some(description));
     }
 
     /// Waits until a label has this text.
     #[track_caller]
     pub(crate) fn wait_for_label(&self, words: &str) {
-        self.wait_for(words, |sight| sight.has_text(words));
+        self.wait_for(words, |screen| screen.has_text(words));
     }
 
     /// Suspends the app while `work` runs, to simulate closing a laptop lid.
@@ -346,8 +346,9 @@ impl AppWindow {
         let id = self.x11_id().expect("the window is open");
         wait::until(&format!("a window of {width} × {height}"), || {
             let mut ask = Command::new("xdotool");
-            let told = ask.env("DISPLAY", &self.display).args(["getwindowgeometry", &id]).output();
-            String::from_utf8_lossy(&told.expect("xdotool").stdout).contains(&format!(" {width}x{height}"))
+            let reported = ask.env("DISPLAY", &self.display).args(["getwindowgeometry", &id]).output();
+            String::from_utf8_lossy(&reported.expect("xdotool").stdout)
+                .contains(&format!(" {width}x{height}"))
                 && self.area("Main menu")[0].cast_unsigned() < width
         });
     }
@@ -359,7 +360,7 @@ impl AppWindow {
         self.type_text(cell);
         self.press(&["Return"]);
         let there = format!("{cell}: ");
-        self.wait_for(cell, |sight| sight.sheet().is_some_and(|words| words.starts_with(&there)));
+        self.wait_for(cell, |screen| screen.sheet().is_some_and(|words| words.starts_with(&there)));
     }
 
     /// Closes the window with its shortcut, and checks that the process exits cleanly.

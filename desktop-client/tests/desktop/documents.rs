@@ -21,8 +21,8 @@ fn users_can_create_switch_and_delete_documents() {
     survive_queries_for_closed_windows(&ben);
     create_and_delete_a_spreadsheet(&mut desktop, &ben);
     let ana = type_ahead(&desktop, &ben);
-    ben.wait_for("Ana's documents are listed", |sight| {
-        sight.has_sidebar_row("notes, document") && sight.has_sidebar_row("Plan, spreadsheet")
+    ben.wait_for("Ana's documents are listed", |screen| {
+        screen.has_sidebar_row("notes, document") && screen.has_sidebar_row("Plan, spreadsheet")
     });
     leave_while_editing_a_cell(&desktop.backend, ana);
 
@@ -31,7 +31,7 @@ fn users_can_create_switch_and_delete_documents() {
     let deleted = desktop.backend.service.request("DELETE", "/documents/notes", "").unwrap_or_default();
     assert!(deleted.starts_with("HTTP/1.1 204"), "{deleted}");
     ben.wait_for_label("This document was deleted.");
-    ben.wait_for("the document is no longer listed", |sight| !sight.has_sidebar_row("notes, document"));
+    ben.wait_for("the document is no longer listed", |screen| !screen.has_sidebar_row("notes, document"));
 }
 
 fn start_before_the_service(desktop: &mut Desktop) -> AppWindow {
@@ -51,7 +51,7 @@ fn survive_queries_for_closed_windows(ben: &AppWindow) {
     ben.press(&["ctrl+question"]);
     ben.wait_for_label("Shortcuts");
     ben.press(&["Escape"]);
-    ben.wait_for("the shortcuts window closes", |sight| !sight.has_text("Shortcuts"));
+    ben.wait_for("the shortcuts window closes", |screen| !screen.has_text("Shortcuts"));
     ben.query_closed_windows();
     ben.wait_for_label("No documents yet");
 }
@@ -61,25 +61,25 @@ fn create_and_delete_a_spreadsheet(desktop: &mut Desktop, ben: &AppWindow) {
     ben.press(&["ctrl+shift+n"]);
     ben.wait_for_sheet("A1: empty");
     ben.wait_for_label("All changes saved");
-    ben.wait_for("the new spreadsheet is listed and no toast is shown", |sight| {
-        sight.has_sidebar_row("Untitled spreadsheet, spreadsheet") && !sight.has_text(NEEDS_CONNECTION)
+    ben.wait_for("the new spreadsheet is listed and no toast is shown", |screen| {
+        screen.has_sidebar_row("Untitled spreadsheet, spreadsheet") && !screen.has_text(NEEDS_CONNECTION)
     });
 
     desktop.backend.service.kill();
     ben.wait_for_label(OFFLINE);
     ben.press(&DELETE_FIRST);
     ben.wait_for_label(NEEDS_CONNECTION);
-    ben.wait_for("the dialog closes", |sight| sight.sheet().is_some() && !sight.has_text(question));
+    ben.wait_for("the dialog closes", |screen| screen.sheet().is_some() && !screen.has_text(question));
     desktop.backend.service.start();
-    ben.wait_for("the banner disappears", |sight| {
-        sight.has_text("All changes saved") && !sight.has_text(OFFLINE)
+    ben.wait_for("the banner disappears", |screen| {
+        screen.has_text("All changes saved") && !screen.has_text(OFFLINE)
     });
 
     ben.press(&DELETE_FIRST);
     ben.wait_for_label(question);
     ben.press(&["alt+d"]);
-    ben.wait_for("no documents remain", |sight| {
-        sight.has_text("No documents yet") && sight.sheet().is_none()
+    ben.wait_for("no documents remain", |screen| {
+        screen.has_text("No documents yet") && screen.sheet().is_none()
     });
 }
 
@@ -116,8 +116,8 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     // The key pressed after Return must not end up in the title.
     ana.press(&["Return", "x"]);
     // Without a window manager, the test has to refocus the window itself.
-    ana.wait_for("the dialog closes", |sight| {
-        !sight.has_text("Rename document") && sight.has_sidebar_row("Plan, spreadsheet")
+    ana.wait_for("the dialog closes", |screen| {
+        !screen.has_text("Rename document") && screen.has_sidebar_row("Plan, spreadsheet")
     });
     ana.press(&["Escape", "7", "Return", "Up"]);
     ana.wait_for_sheet("A1: 7");
@@ -129,12 +129,12 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
 fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     let begin_edit = |text: &str| {
         ana.type_text(text);
-        ana.wait_for(text, |sight| sight.entry("Formula bar").as_deref() == Some(text));
+        ana.wait_for(text, |screen| screen.entry("Formula bar").as_deref() == Some(text));
     };
     begin_edit("switched");
     ana.press(&["ctrl+n"]);
-    ana.wait_for("a new document opens", |sight| {
-        sight.has_sidebar_row("Untitled document, document") && sight.text().as_deref() == Some("")
+    ana.wait_for("a new document opens", |screen| {
+        screen.has_sidebar_row("Untitled document, document") && screen.text().as_deref() == Some("")
     });
     backend.wait_for_csv(&find_id_by_title(backend, "Plan"), "Sheet1", "switched");
     ana.type_text("hello");

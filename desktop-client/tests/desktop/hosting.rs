@@ -37,8 +37,8 @@ fn collaboration_works_over_slow_or_stalled_connections() {
         assert_eq!(team.pages.call("faults", json!({})), json!([]));
 
         team.pages.call("pasteSlowly", json!({}));
-        text.wait_for("the long text arrives", |sight| {
-            sight.text().is_some_and(|text| text.ends_with("the end"))
+        text.wait_for("the long text arrives", |screen| {
+            screen.text().is_some_and(|text| text.ends_with("the end"))
         });
         team.pages.call("stayedConnected", json!({}));
     });
@@ -69,13 +69,13 @@ fn guest_reviewed_minutes_can_be_opened_in_libreoffice() {
         let [list, id] =
             ["list", "id"].map(|name| links[name].as_str().expect("the link should be a string"));
         let ben = screen.open(&["--server", list, id], "Ben");
-        ben.wait_for("the image is inserted", |sight| {
-            sight.text().is_some_and(|text| text.contains("](pictures/"))
+        ben.wait_for("the image is inserted", |current_screen| {
+            current_screen.text().is_some_and(|text| text.contains("](pictures/"))
         });
         ben.press(&["ctrl+End"]);
         ben.click("Insert linked range or chart");
-        ben.wait_for("the range is set to the first sheet", |sight| {
-            sight.entry("Range").as_deref() == Some("Sheet1")
+        ben.wait_for("the range is set to the first sheet", |current_screen| {
+            current_screen.entry("Range").as_deref() == Some("Sheet1")
         });
         ben.click("Insert");
         pages.call("seeCells", json!({}));
@@ -168,8 +168,8 @@ impl Team {
         text.wait_for_text("Ana Cleo");
         text.press(&["ctrl+End"]);
         text.type_text(" Ben");
-        sheet.wait_for("the sheet loads", |sight| {
-            sight.sheet().is_some_and(|words| words.starts_with("A1: 6"))
+        sheet.wait_for("the sheet loads", |screen| {
+            screen.sheet().is_some_and(|description| description.starts_with("A1: 6"))
         });
         sheet.go_to("C1");
         sheet.type_text("=A1*B1");

@@ -73,18 +73,20 @@ fn shared_invoice_opens_correctly_in_libreoffice() {
     cleo.call("drawChart", json!({ "from": "A1", "to": "B6", "name": "Column, 1 series" }));
     cleo.call("filter", json!({ "header": "A1", "without": "Work" }));
     for window in [&ana, &ben] {
-        window.wait_for("the chart appears", |sight| sight.has_description("Number, Column, 1 series"));
+        window.wait_for("the chart appears", |screen| screen.has_description("Number, Column, 1 series"));
         for (cell, value) in [("A6", "Work"), ("D5", "$7.00"), ("D9", "$91.40"), ("D10", "$572.47")] {
             window.go_to(cell);
-            let words = format!("{cell}: {value}");
-            window.wait_for(&words, |sight| sight.sheet().is_some_and(|shown| shown.starts_with(&words)));
+            let description = format!("{cell}: {value}");
+            window.wait_for(&description, |screen| {
+                screen.sheet().is_some_and(|shown| shown.starts_with(&description))
+            });
         }
     }
     // Undo reverts Ben's last edit, and no one else's.
     ben.go_to("C3");
     for (keys, price) in [("ctrl+z", "C3: 19.99"), ("ctrl+y", "C3: $19.99")] {
         ben.press(&[keys, keys]);
-        ben.wait_for(price, |sight| sight.sheet().is_some_and(|shown| shown.starts_with(price)));
+        ben.wait_for(price, |screen| screen.sheet().is_some_and(|shown| shown.starts_with(price)));
         cleo.call("showCells", json!({ "cells": { "A3": "Lamps", "C5": "$0.07", "D10": "$572.47" } }));
     }
     ben.wait_for_label("All changes saved");

@@ -18,9 +18,11 @@ fn view_a_foreign_document(desktop: &Desktop) {
     let update = {
         let mut txn = page.transact_mut();
         let fragment = txn.get_or_insert_xml_fragment("default");
-        for words in ["Plan", "Buy milk"] {
-            fragment
-                .push_back(&mut txn, XmlElementPrelim::new("paragraph", [XmlTextPrelim::new(words).into()]));
+        for message in ["Plan", "Buy milk"] {
+            fragment.push_back(
+                &mut txn,
+                XmlElementPrelim::new("paragraph", [XmlTextPrelim::new(message).into()]),
+            );
         }
         txn.encode_update_v1()
     };
@@ -63,8 +65,8 @@ fn remove_a_foreign_root(desktop: &Desktop) {
     ana.click("Remove…");
     ana.wait_for_label("Remove data from other apps?");
     ana.press(&["alt+r"]);
-    ana.wait_for("the notice disappears", |sight| {
-        !sight.has_text(notice) && sight.text().as_deref() == Some("mine")
+    ana.wait_for("the notice disappears", |screen| {
+        !screen.has_text(notice) && screen.text().as_deref() == Some("mine")
     });
     ana.press(&["ctrl+End"]);
     ana.type_text(" again");

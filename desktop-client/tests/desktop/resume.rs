@@ -14,7 +14,7 @@ fn app_restores_the_last_position_when_started_offline() {
         assert!(desktop.backend.service.request("POST", "/documents", made).is_some());
     }
     let ana = desktop.window("Ana", "a");
-    ana.wait_for("the document list loads", |sight| sight.has_sidebar_row("Costs, spreadsheet"));
+    ana.wait_for("the document list loads", |screen| screen.has_sidebar_row("Costs, spreadsheet"));
     ana.type_text("bring spons");
     ana.press(&["Home", "ctrl+Right"]);
     ana.wait_for_text("bring spons");
@@ -32,14 +32,14 @@ fn app_restores_the_last_position_when_started_offline() {
     ana.press(&["Left", "Menu"]);
     ana.wait_for_label("Add to dictionary");
     ana.press(&["y"]);
-    ana.wait_for("the menu closes", |sight| !sight.has_text("Add to dictionary"));
+    ana.wait_for("the menu closes", |screen| !screen.has_text("Add to dictionary"));
     assert_eq!(std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/words")).unwrap(), "zorro\n");
     ana.press(&["End", "Menu"]);
     ana.wait_for_label("spoons");
     ana.press(&["Up", "Up", "Up", "Return"]);
     ana.wait_for_text("bring Zorro spoons");
     ana.press(&["F9"]);
-    ana.wait_for("the document list loads", |sight| {
-        sight.has_sidebar_row("Picnic, document") && sight.has_sidebar_row("Costs, spreadsheet")
+    ana.wait_for("the document list loads", |screen| {
+        screen.has_sidebar_row("Picnic, document") && screen.has_sidebar_row("Costs, spreadsheet")
     });
 }

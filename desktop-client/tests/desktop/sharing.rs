@@ -53,7 +53,7 @@ fn app_manages_accounts_folders_and_access_requests() {
     window.wait_for_label("Storage (MiB)");
     window.shot("budget");
     window.click("Save");
-    window.wait_for("the budget is saved", |sight| !sight.has_text("Storage (MiB)"));
+    window.wait_for("the budget is saved", |screen| !screen.has_text("Storage (MiB)"));
     window.press(&["Escape"]);
     request_access_and_share_a_folder(&desktop, &window);
 }
@@ -122,7 +122,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ana.click("Role");
     ana.press(&["Down", "Down", "Return"]);
     ana.click("Create link");
-    let link = ana.wait_for("a link appears", |sight| sight.link().is_some()).link().unwrap_or_default();
+    let link = ana.wait_for("a link appears", |screen| screen.link().is_some()).link().unwrap_or_default();
     let ben = desktop.open(&[&link], "Ben");
     ben.wait_for_text("Ana");
     ben.type_text("Ben and ");
@@ -136,7 +136,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ben.press(&["ctrl+z", "BackSpace"]);
     ben.wait_for_text("Ben and Ana");
     ana.press(&["Escape"]);
-    ana.wait_for("the dialog closes", |sight| !sight.has_text("Share “notes”"));
+    ana.wait_for("the dialog closes", |screen| !screen.has_text("Share “notes”"));
     ana.press(&["ctrl+End"]);
     ana.type_text("!");
     ana.wait_for_text("Ben and Ana!");
@@ -157,8 +157,8 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
     gil.click("Suggest");
 
     desktop.backend.service.kill();
-    gil.wait_for("the replacement field is filled in", |sight| {
-        sight.entry("Replace with").as_deref() == Some("Monday")
+    gil.wait_for("the replacement field is filled in", |screen| {
+        screen.entry("Replace with").as_deref() == Some("Monday")
     });
     gil.type_text("Sunday");
     gil.press(&["ctrl+Return"]);
@@ -176,7 +176,7 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
     gil.wait_for_text("We meet on Sunday");
     // The reply box keeps its text and keyboard focus.
     gil.type_text("ks");
-    gil.wait_for("the draft reply appears", |sight| sight.entry("Your reply").as_deref() == Some("Thanks"));
+    gil.wait_for("the draft reply appears", |screen| screen.entry("Your reply").as_deref() == Some("Thanks"));
 }
 
 /// The link does not indicate that the document is a spreadsheet, so the app has to switch to the spreadsheet
@@ -202,15 +202,15 @@ fn read_a_spreadsheet(desktop: &Desktop) {
     owner.edit_sheet(|sheet| sheet.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).ok());
     owner.wait_saved();
     let eve = desktop.open(&[&desktop.backend.link("--document plan --role read")], "Eve");
-    eve.wait_for("the sheet loads", |sight| sight.sheet().is_some_and(|it| it.starts_with("A1: 43")));
+    eve.wait_for("the sheet loads", |screen| screen.sheet().is_some_and(|it| it.starts_with("A1: 43")));
     owner.edit_sheet(|sheet| sheet.undo().ok());
     for viewer in [&rui, &eve] {
-        viewer.wait_for("the selection follows its row", |sight| {
-            sight.sheet().is_some_and(|it| it.starts_with("A2: 43"))
+        viewer.wait_for("the selection follows its row", |screen| {
+            screen.sheet().is_some_and(|it| it.starts_with("A2: 43"))
         });
         viewer.go_to("A1");
-        viewer.wait_for("the row is restored", |sight| {
-            sight.sheet().is_some_and(|it| it.starts_with("A1: 42"))
+        viewer.wait_for("the row is restored", |screen| {
+            screen.sheet().is_some_and(|it| it.starts_with("A1: 42"))
         });
     }
 

@@ -11,8 +11,8 @@ fn missing_display_is_reported() {
     window.env_remove("DISPLAY").env_remove("WAYLAND_DISPLAY").env_remove("GDK_BACKEND");
     window.env("XDG_STATE_HOME", folder.path()).env("XDG_RUNTIME_DIR", folder.path());
     let output = window.arg("notes").output().expect("failed to run the desktop app");
-    let words = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(1), "{words}");
-    assert!(words.contains("rustidocs: failed to open a window: no display is available"), "{words}");
-    assert!(!words.contains("panicked"), "{words}");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains("rustidocs: failed to open a window: no display is available"), "{message}");
+    assert!(!message.contains("panicked"), "{message}");
 }

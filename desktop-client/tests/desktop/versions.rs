@@ -24,13 +24,13 @@ fn admin_can_restore_cleared_and_deleted_documents() {
     ana.wait_for_label("All changes saved");
     ana.press(&["ctrl+shift+h"]);
     ana.click("Before major change · Administrator");
-    ana.wait_for("the version preview appears", |sight| {
-        sight.entry("Version preview").as_deref() == Some("A year of work on this text")
+    ana.wait_for("the version preview appears", |current_screen| {
+        current_screen.entry("Version preview").as_deref() == Some("A year of work on this text")
     });
     ana.click("Restore this version");
     ana.wait_for_text("A year of work on this text");
     ana.press(&["Escape"]);
-    ana.wait_for("the dialog closes", |sight| sight.entry("Version preview").is_none());
+    ana.wait_for("the dialog closes", |current_screen| current_screen.entry("Version preview").is_none());
 
     ana.press(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
     ana.wait_for_label("Delete “notes”?");
@@ -38,5 +38,7 @@ fn admin_can_restore_cleared_and_deleted_documents() {
     ana.wait_for_label("No documents yet");
     ana.press(&["F10", "t"]);
     ana.click("Restore notes");
-    ana.wait_for("the document is restored", |sight| sight.has_sidebar_row("notes, document"));
+    ana.wait_for("the document is restored", |current_screen| {
+        current_screen.has_sidebar_row("notes, document")
+    });
 }

@@ -66,9 +66,9 @@ impl ClientGroup {
     /// Counts the characters that have arrived since the last call, and records their latencies.
     pub(crate) fn collect_arrivals(&mut self) {
         for replica in &self.replicas {
-            let news = replica.lock().take_arrivals();
-            self.delivered += news.len();
-            self.latencies.record_arrivals(&news);
+            let events = replica.lock().take_arrivals();
+            self.delivered += events.len();
+            self.latencies.record_arrivals(&events);
         }
     }
 

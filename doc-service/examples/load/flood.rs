@@ -22,7 +22,7 @@ pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in
     let document_client =
         DocumentClient::new(&client, &target.document.parse().expect("invalid document ID"));
     let started_at = Instant::now();
-    let heard = tokio::spawn(async move {
+    let received = tokio::spawn(async move {
         // Each edit is one character, so the clock counts edits even if the service relays a burst as one
         // update.
         let mut letters = 0;
@@ -44,12 +44,12 @@ pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in
         published.expect("the cluster should accept edits");
     }
     let published_in = started_at.elapsed().as_secs_f64();
-    let heard_in = (heard.await.expect("the reader task panicked") - started_at).as_secs_f64();
+    let received_in = (received.await.expect("the reader task panicked") - started_at).as_secs_f64();
     json!({
         "edits": count,
         "published_seconds": published_in,
-        "relayed_seconds": heard_in,
-        "edits_per_second": count as f64 / heard_in,
+        "relayed_seconds": received_in,
+        "edits_per_second": count as f64 / received_in,
     })
 }
 

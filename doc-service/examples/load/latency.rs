@@ -28,8 +28,8 @@ impl Latencies {
     }
 
     /// Records the latencies of received characters.
-    pub(crate) fn record_arrivals(&mut self, news: &[ReceivedChar]) {
-        for ReceivedChar { author, letter, at } in news {
+    pub(crate) fn record_arrivals(&mut self, events: &[ReceivedChar]) {
+        for ReceivedChar { author, letter, at } in events {
             let (Some(author), Some(at)) = (self.sent.get(author), at) else { continue };
             let sent = author.lock()[*letter];
             self.taken.push((sent, *at - sent));

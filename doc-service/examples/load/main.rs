@@ -149,9 +149,9 @@ fn parse_flags() -> Flags {
         open: Vec::new(),
         times: 5,
     };
-    let mut words = std::env::args().skip(1);
-    while let Some(name) = words.next() {
-        let value = words.next().unwrap_or_else(|| panic!("{name} requires a value"));
+    let mut arguments = std::env::args().skip(1);
+    while let Some(name) = arguments.next() {
+        let value = arguments.next().unwrap_or_else(|| panic!("{name} requires a value"));
         let number = || value.parse::<u64>().unwrap_or_else(|_| panic!("{name} {value}: expected a number"));
         match name.as_str() {
             "--server" => flags.target.server = value.trim_start_matches("ws://").to_owned(),

@@ -52,10 +52,10 @@ impl ClientReplica {
 
     /// Returns the new characters received since the last call.
     pub(crate) fn take_arrivals(&mut self) -> Vec<ReceivedChar> {
-        let mut news = Vec::new();
+        let mut events = Vec::new();
         for (update, at) in self.updates().skip(self.known) {
             for range in validate(update).expect("the update should be valid").clocks {
-                news.extend((range.start..range.end).map(|clock| ReceivedChar {
+                events.extend((range.start..range.end).map(|clock| ReceivedChar {
                     author: range.client,
                     letter: clock as usize,
                     at,
@@ -63,12 +63,12 @@ impl ClientReplica {
             }
         }
         self.known = self.ends.len();
-        news.retain(|arrival| {
+        events.retain(|arrival| {
             let arrived = self.letters.entry(arrival.author).or_default();
             arrived.resize(arrived.len().max(arrival.letter + 1), false);
             !std::mem::replace(&mut arrived[arrival.letter], true)
         });
-        news
+        events
     }
 
     fn updates(&self) -> impl Iterator<Item = (&[u8], Option<Instant>)> {

@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn proxied_requests_require_tokens() {
-        for (origin, words) in [
+        for (origin, message) in [
             ("https://docs.example:8443", "--allow-host docs.example:8443"),
             ("http://192.168.1.20", "--allow-host 192.168.1.20"),
             ("http://localhost:5173", "--allow-origin http://localhost:5173"),
@@ -233,7 +233,7 @@ mod tests {
             ("tauri://localhost", "--allow-origin tauri://localhost"),
         ] {
             let refused = OriginRejection::Origin(origin.into()).to_string();
-            assert!(refused.contains(words), "{refused}");
+            assert!(refused.contains(message), "{refused}");
         }
         let source =
             RequestSource { host: Some("127.0.0.1:8080"), has_proxy: true, ..RequestSource::default() };

@@ -37,7 +37,7 @@ fn custom_claims_are_allowed() {
 
 #[test]
 fn errors_identify_the_invalid_claim() {
-    for (raw_claims, words) in [
+    for (raw_claims, message) in [
         (json!({ "role": "read" }), "exactly one"),
         (json!({ "role": "read", "documnet": "a" }), "exactly one"),
         (json!({ "role": "read", "document": "a", "workspace": "b" }), "exactly one"),
@@ -61,7 +61,7 @@ fn errors_identify_the_invalid_claim() {
         (json!({ "workspace": "a", "role": "read", "link": true, "jti": "1" }), "document claim"),
     ] {
         let refused = read(raw_claims.clone()).unwrap_err().to_string();
-        assert!(refused.contains(words), "{raw_claims}: {refused}");
+        assert!(refused.contains(message), "{raw_claims}: {refused}");
     }
 }
 

@@ -37,11 +37,11 @@ pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted:
     };
     match written.await {
         Ok(link) if stdout().is_terminal() => {
-            let words = format!(
+            let message = format!(
                 "\n  Open this link within {INVITATION_DAYS} days to become the administrator:\n\n  {link}\n"
             );
             // If stdout is closed, there is no one to notify.
-            let _ = stdout().write_all(words.as_bytes());
+            let _ = stdout().write_all(message.as_bytes());
         }
         Ok(_) => tracing::info!("the administrator setup link is in {}", file.display()),
         Err(error) => {

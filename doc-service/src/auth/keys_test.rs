@@ -134,8 +134,8 @@ fn invalid_key_error_includes_the_file_name() {
     std::fs::write(&path, "short\n").unwrap();
     let secret = AuthSettings { secret_file: Some(path.clone()), ..AuthSettings::default() };
     let public = AuthSettings { public_key: Some(path), ..AuthSettings::default() };
-    for (settings, words) in [(secret, "at least 32 bytes"), (public, "not a supported public key")] {
+    for (settings, message) in [(secret, "at least 32 bytes"), (public, "not a supported public key")] {
         let refused = open(&settings, |_| {}).unwrap_err().to_string();
-        assert!(refused.contains("/key: ") && refused.contains(words), "{refused}");
+        assert!(refused.contains("/key: ") && refused.contains(message), "{refused}");
     }
 }

@@ -174,7 +174,7 @@ fn find_or_create_member(
     });
     let known = known.min_by_key(|it| (it.member.state == MemberState::Removed, !is_linked(it)));
     let is_unconfirmed = team.accounts.values().any(|it| it.issuer.is_none() && has_subject(it));
-    let refused = |words: String| Err(MemberError::Conflict(ErrorCode::Conflict, words));
+    let refused = |message: String| Err(MemberError::Conflict(ErrorCode::Conflict, message));
     match (known.map(|account| &account.member), email.clone()) {
         (Some(member), _) if member.state == MemberState::Removed => {
             refused(format!("{} was removed", member.name))

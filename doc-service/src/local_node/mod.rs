@@ -107,8 +107,8 @@ impl LocalNode {
             None => vec!["local".into(), settings.file.clone().into(), "--nodes".into(), "1".into()],
             Some(machine) => {
                 let seeds = machine.invitation.seeds.iter().flat_map(|it| ["--seed".into(), it.to_string()]);
-                let words = ["--name".into(), machine.name.clone()].into_iter().chain(seeds).map(Into::into);
-                ["machine".into(), machine.file(settings::FILE).into()].into_iter().chain(words).collect()
+                let args = ["--name".into(), machine.name.clone()].into_iter().chain(seeds).map(Into::into);
+                ["machine".into(), machine.file(settings::FILE).into()].into_iter().chain(args).collect()
             }
         };
         arguments.extend(["--port".into(), port.to_string().into(), "--dir".into(), folder.into()]);

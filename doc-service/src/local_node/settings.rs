@@ -53,10 +53,10 @@ impl NodeSettings {
 
 /// Returns the password in a configuration file. If there are several, the last one is used.
 fn password(text: &str) -> Option<String> {
-    let (mut bytes, mut words, mut password) = (Vec::new(), Vec::new(), None);
+    let (mut bytes, mut arg_ranges, mut password) = (Vec::new(), Vec::new(), None);
     for line in text.lines() {
-        let is_sound = inline::split(line.as_bytes(), &mut bytes, &mut words).is_ok();
-        if let [name, value] = &words[..]
+        let is_sound = inline::split(line.as_bytes(), &mut bytes, &mut arg_ranges).is_ok();
+        if let [name, value] = &arg_ranges[..]
             && is_sound
             && bytes[name.clone()].eq_ignore_ascii_case(b"requirepass")
         {

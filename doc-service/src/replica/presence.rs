@@ -34,7 +34,7 @@ struct LocalAwareness {
     clock: u64,
     state: UserPresence,
     /// Time of the last announcement. `None` if the current state was not announced.
-    said_ms: Option<u64>,
+    sent_ms: Option<u64>,
 }
 
 /// Everyone who has the document open.
@@ -58,7 +58,7 @@ impl Collaborators {
         let client = rng::random_u64() & NUMBER_MAX;
         self.own.insert(
             client,
-            LocalAwareness { clock: 0, state: UserPresence { person, cursor: None }, said_ms: None },
+            LocalAwareness { clock: 0, state: UserPresence { person, cursor: None }, sent_ms: None },
         );
         self.changed = true;
         client
@@ -78,7 +78,7 @@ impl Collaborators {
         let before = own.state.clone();
         change(&mut own.state);
         if own.state != before {
-            own.said_ms = None;
+            own.sent_ms = None;
             self.changed = true;
         }
     }
@@ -90,7 +90,7 @@ impl Collaborators {
             let Some(own) = self.own.get_mut(&report.client) else { return true };
             // Peers have seen a higher clock, so resend the state with an even higher one.
             if report.clock > own.clock || report.clock == own.clock && report.is_leaving() {
-                (own.clock, own.said_ms) = (report.clock, None);
+                (own.clock, own.sent_ms) = (report.clock, None);
             }
             false
         });
@@ -109,7 +109,7 @@ impl Collaborators {
 
     /// Announces all web clients again.
     pub(crate) fn reannounce(&mut self) {
-        self.own.values_mut().for_each(|own| own.said_ms = None);
+        self.own.values_mut().for_each(|own| own.sent_ms = None);
     }
 
     /// Returns an awareness update for web clients whose state is new or due for renewal.
@@ -117,17 +117,19 @@ impl Collaborators {
         if !self.elsewhere.expire(None, now_ms).is_empty() {
             self.decode();
         }
-        let mut said: Vec<(ClientId, u64, String)> =
+        let mut announced: Vec<(ClientId, u64, String)> =
             self.gone.drain(..).map(|(client, clock)| (client, clock, GONE.to_owned())).collect();
         for (client, own) in &mut self.own {
-            if own.said_ms.is_some_and(|said| now_ms.saturating_sub(said) < RENEW_MS) {
+            if own.sent_ms.is_some_and(|announced| now_ms.saturating_sub(announced) < RENEW_MS) {
                 continue;
             }
-            (own.clock, own.said_ms) = ((own.clock + 1).min(NUMBER_MAX), Some(now_ms));
-            said.push((*client, own.clock, own.state.to_json()));
+            (own.clock, own.sent_ms) = ((own.clock + 1).min(NUMBER_MAX), Some(now_ms));
+            announced.push((*client, own.clock, own.state.to_json()));
         }
-        let reports: Vec<_> =
-            said.iter().map(|&(client, clock, ref state)| AwarenessEntry { client, clock, state }).collect();
+        let reports: Vec<_> = announced
+            .iter()
+            .map(|&(client, clock, ref state)| AwarenessEntry { client, clock, state })
+            .collect();
         (!reports.is_empty()).then(|| awareness::encode(&reports))
     }
 

@@ -13,7 +13,7 @@ use rustidocs_document::users::Author;
 use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
-use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
+use shared::limits::{API_WAITING_MAX, PIECE_BYTES};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
@@ -277,7 +277,7 @@ impl Actor {
                 }
                 self.run_requests()?;
             }
-            ReplicaActorMessage::Job(_, reply) if self.jobs.len() >= PROGRAM_WAITING_MAX => {
+            ReplicaActorMessage::Job(_, reply) if self.jobs.len() >= API_WAITING_MAX => {
                 let _ = reply.send(Err(CloseReason::Full("requests for this document")));
             }
             ReplicaActorMessage::Job(job, reply) => self.jobs.push_back((job, reply)),

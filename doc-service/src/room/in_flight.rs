@@ -172,8 +172,8 @@ mod tests {
         let barrier = edits.last_publication();
         edits.publish("b".into(), None, now);
         edits.register_save_waiter(ParticipantId(2), StateVector::new(), 1, now);
-        let told: Vec<_> = edits.mark_saved(barrier).map(|unsaved| unsaved.author).collect();
-        assert_eq!(told, [ParticipantId(1)]);
+        let reported: Vec<_> = edits.mark_saved(barrier).map(|unsaved| unsaved.author).collect();
+        assert_eq!(reported, [ParticipantId(1)]);
         assert!(edits.has_unsaved());
     }
 }

@@ -46,7 +46,7 @@ pub struct Participant {
     pub weight_behind: usize,
     /// True if the client sent an edit in a sync reply and has already been notified that it has read-only
     /// access.
-    pub is_told: bool,
+    pub is_notified: bool,
     alive_check: Option<LivenessCheck>,
 }
 

@@ -196,7 +196,7 @@ impl RoomPresence {
 
     fn decide(&mut self, from: ParticipantId, report: &AwarenessEntry<'_>, claims: bool) -> Decision {
         let is_here = self.awareness.state(report.client).is_some();
-        let is_news = self.awareness.is_newer(report);
+        let is_new = self.awareness.is_newer(report);
         let known = self.awareness.clock(report.client).unwrap_or(0);
         if let Some(owner) = self.owners.get_mut(&report.client) {
             if owner.connection != from {
@@ -207,7 +207,7 @@ impl RoomPresence {
             if report.is_leaving() {
                 self.owners.remove(&report.client);
             }
-            return if is_news { Decision::Published } else { Decision::Dropped };
+            return if is_new { Decision::Published } else { Decision::Dropped };
         }
         if report.is_leaving() {
             return Decision::Dropped;
@@ -223,7 +223,7 @@ impl RoomPresence {
             };
         }
         // The client had left. Either it has reconnected, or the sender has not been notified that it left.
-        if !(is_news || claims && report.clock == known) {
+        if !(is_new || claims && report.clock == known) {
             return Decision::Gone(known);
         }
         let own = self.owners.values().filter(|owner| owner.connection == from).count();

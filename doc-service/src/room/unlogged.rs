@@ -17,19 +17,19 @@ use super::echo::is_covered;
 #[derive(Debug, Default)]
 pub struct UnloggedUpdates {
     /// Maps each update to the number of saves that had started when it was received.
-    heard: HashMap<Bytes, u64>,
+    received: HashMap<Bytes, u64>,
     saves: u64,
 }
 
 impl UnloggedUpdates {
     /// Records an update that the room received from the cluster outside a save.
     pub fn record_received(&mut self, update: Bytes) {
-        self.heard.entry(update).or_insert(self.saves);
+        self.received.entry(update).or_insert(self.saves);
     }
 
     /// Records an update that a save has read from the log.
     pub fn record_logged(&mut self, update: &[u8]) {
-        self.heard.remove(update);
+        self.received.remove(update);
     }
 
     /// Records the start of a save, which reads the log entries of all updates received so far.
@@ -39,19 +39,19 @@ impl UnloggedUpdates {
 
     /// Returns true if an update received before the save started has still not been found in the log.
     pub fn has_missing(&self) -> bool {
-        self.heard.values().any(|saves| *saves < self.saves)
+        self.received.values().any(|saves| *saves < self.saves)
     }
 
     /// Drops the updates received before the save started, because they are now part of the stored state.
     pub fn remove_saved(&mut self) {
-        self.heard.retain(|_, saves| *saves == self.saves);
-        self.heard.shrink_to_fit();
+        self.received.retain(|_, saves| *saves == self.saves);
+        self.received.shrink_to_fit();
     }
 
     /// Drops the updates that another service's state contains, because they can no longer be found in the
     /// log.
     pub fn remove_contained(&mut self, state: &[u8]) {
-        if self.heard.is_empty() {
+        if self.received.is_empty() {
             return;
         }
         let Ok(state) = Update::parse(state, UpdateLimits::DOCUMENT) else { return };
@@ -62,27 +62,28 @@ impl UnloggedUpdates {
             update.blocks.iter().all(|block| block.end() <= known.clock(block.id.client))
                 && update.deletes.iter().all(|delete| is_covered(delete, &state.deletes))
         };
-        self.heard.retain(|update, _| !Update::parse(update, UpdateLimits::DOCUMENT).is_ok_and(is_contained));
+        self.received
+            .retain(|update, _| !Update::parse(update, UpdateLimits::DOCUMENT).is_ok_and(is_contained));
     }
 
     /// Returns the updates in no particular order.
     pub fn updates(&self) -> impl Iterator<Item = &Bytes> {
-        self.heard.keys()
+        self.received.keys()
     }
 
     /// Returns true if saves have found all received updates.
     pub fn is_empty(&self) -> bool {
-        self.heard.is_empty()
+        self.received.is_empty()
     }
 
     /// Drops all tracked updates. Used when the document is reloaded, because the next save writes the state.
     pub fn clear(&mut self) {
-        self.heard = HashMap::new();
+        self.received = HashMap::new();
     }
 
     /// Returns the number of updates.
     #[cfg(feature = "sim")]
     pub fn count(&self) -> usize {
-        self.heard.len()
+        self.received.len()
     }
 }

@@ -97,8 +97,8 @@ impl Service {
                 None => check_unclaimed(claims, folders, path, &documents)?,
             }
             let owner = old.as_ref().and_then(Sharing::owner).or(claims.member());
-            let gives_away = owner != sharing.owner() && (old.is_none() || owner != claims.member());
-            if gives_away && !claims.is_global_admin() {
+            let transfers_ownership = owner != sharing.owner() && (old.is_none() || owner != claims.member());
+            if transfers_ownership && !claims.is_global_admin() {
                 return Err(CatalogError::Forbidden(
                     ErrorCode::FolderAccess,
                     "only the owner can choose another owner".into(),

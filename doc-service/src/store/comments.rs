@@ -230,11 +230,11 @@ impl<'a> Comments<'a> {
             threads.values().map(|it| it.comments.to_stored().to_string().len()).sum()
         };
         if size(new) > size(old) && stored_json(new).len() > THREADS_BYTES_MAX {
-            let words = format!(
+            let message = format!(
                 "comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some \
                     comments first"
             );
-            return Err(CatalogError::Invalid(words));
+            return Err(CatalogError::Invalid(message));
         }
         let waiting = json!(awaited_users(new, owner)).to_string();
         let mut set = self.command("HSET").arg(CHANGE_TOKEN).arg(random_id()).arg(WAITING).arg(waiting);
@@ -254,9 +254,9 @@ impl<'a> Comments<'a> {
     /// Adds the document to each user's list of documents that need attention. Entries are never removed, so
     /// a race condition cannot cause a thread to be missed.
     async fn index_for_users(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
-        let told: Vec<_> =
+        let reported: Vec<_> =
             people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();
-        try_join_all(told).await.map(drop)
+        try_join_all(reported).await.map(drop)
     }
 
     async fn add_to_index(&self, key: String) -> Result<(), ClientError> {

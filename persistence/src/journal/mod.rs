@@ -135,17 +135,17 @@ impl Journal {
     }
 
     /// Makes the data written to these incremental files durable. Each file is paired with its range. Does
-    /// nothing and returns `false` if the journal is full. Calls `tell` after writing the record and before
+    /// nothing and returns `false` if the journal is full. Calls `report` after writing the record and before
     /// the fsync.
     pub(crate) fn commit(
         &mut self,
         logs: &[(usize, Arc<LogFile>)],
-        tell: &mut dyn FnMut(),
+        report: &mut dyn FnMut(),
     ) -> Result<bool, Error> {
         let stretches: Vec<_> = logs.iter().map(|(range, log)| (*range, log, log.unsynced_range())).collect();
         let pieces = || stretches.iter().filter(|(_, _, stretch)| !stretch.is_empty());
         if pieces().next().is_none() {
-            tell();
+            report();
             return Ok(true);
         }
         let bytes =
@@ -162,7 +162,7 @@ impl Journal {
         }
         format::end_record(&mut self.record, length);
         self.write(self.at)?;
-        tell();
+        report();
         disk::sync_data(&self.file, &self.path)?;
         self.at += length;
         if self.at > self.length / 2 {

@@ -66,8 +66,8 @@ impl Child {
             }
             // The test harness prints `test NAME ... ` with no trailing newline before the job's first line
             // of output.
-            if let Some((_, said)) = line.split_once("child says ") {
-                return said.trim_end().to_owned();
+            if let Some((_, output)) = line.split_once("child says ") {
+                return output.trim_end().to_owned();
             }
         }
     }

@@ -67,7 +67,7 @@ enum Step {
     Append(u16, u8),
     Follow,
     /// Appends mutations while the replica is offline. The replica then catches up from the log files.
-    Away(u16, u8),
+    Offline(u16, u8),
     /// Kills and reopens the replica.
     Crash,
 }
@@ -77,7 +77,7 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         4 => (slot.clone(), 1..20u8).prop_map(|(slot, times)| Step::Append(slot, times)),
         3 => Just(Step::Follow),
-        2 => (slot, 1..20u8).prop_map(|(slot, times)| Step::Away(slot, times)),
+        2 => (slot, 1..20u8).prop_map(|(slot, times)| Step::Offline(slot, times)),
         1 => Just(Step::Crash),
     ]
 }
@@ -101,7 +101,7 @@ proptest! {
             match step {
                 Step::Append(slot, times) => append(slot, times),
                 Step::Follow => to.catch_up(&from, &mut follower),
-                Step::Away(slot, times) => {
+                Step::Offline(slot, times) => {
                     to.catch_up(&from, &mut follower);
                     drop(std::mem::replace(&mut follower, from.store.follow()));
                     append(slot, times);

@@ -29,10 +29,12 @@ pub struct SkippedRows {
 impl SkippedRows {
     /// Collects a sheet's skipped rows.
     pub(super) fn from_sheet(sheet: &Sheet) -> SkippedRows {
-        let said = sheet.rows().iter_attributes();
+        let properties = sheet.rows().iter_attributes();
         let has_filter = sheet.shared_filter().is_some();
-        let filtered = said.iter().filter(|(_, said)| has_filter && said.filtered);
-        let hidden = said.iter().filter(|(_, said)| said.hidden || has_filter && said.filtered);
+        let filtered = properties.iter().filter(|(_, properties)| has_filter && properties.filtered);
+        let hidden = properties
+            .iter()
+            .filter(|(_, properties)| properties.hidden || has_filter && properties.filtered);
         let mut hidden: Vec<usize> = hidden.map(|(row, _)| *row).chain(sheet.rows().collapsed()).collect();
         hidden.sort_unstable();
         hidden.dedup();

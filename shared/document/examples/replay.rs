@@ -10,7 +10,7 @@
 //!
 //! - `bare`: an unguarded yrs document.
 //! - `live`: the guarded document.
-//! - `news`: the guarded document, plus the delta as an update.
+//! - `delta`: the guarded document, plus the delta as an update.
 //! - `window`: a text document with its visible characters.
 //! - `load`: a text document loaded from a snapshot.
 //! - `loadbare`: an unguarded yrs document loaded from a snapshot.

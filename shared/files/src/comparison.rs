@@ -122,7 +122,7 @@ pub(super) fn compare(
         let (place, at) = key(&filled[0]);
         let Some((value, range)) = theirs.get(&(place, at)) else { continue };
         let later = filled[1..].iter().find_map(|cell| Some((other(spilled.get(&key(cell))?, cell)?, cell)));
-        let words = match (other(value, &filled[0]), range.cell_count(), later) {
+        let message = match (other(value, &filled[0]), range.cell_count(), later) {
             (Some(value), ..) => format!("had the value {value}"),
             (_, 1, _) if filled.len() != 1 => "filled 1 cell".to_owned(),
             (_, cells, _) if filled.len() != cells => format!("filled {cells} cells"),
@@ -144,7 +144,7 @@ pub(super) fn compare(
         found.differences.insert((place, at), difference);
         found.cells.extend(range.positions().map(|at| (place, at)));
         if found.differences.len() <= FILE_NOTED_FORMULAS_MAX {
-            let text = format!("In the file, this formula {words}.");
+            let text = format!("In the file, this formula {message}.");
             let noted = document.write_note(&input.sheets[place].id, at, AUTHOR, &text);
             edit.updates.extend(noted.into_iter().flat_map(|noted| noted.updates));
         }
@@ -173,8 +173,9 @@ impl NameSet {
     /// Returns true if a formula uses any of these names.
     fn any_used_in(&self, formula: &str) -> bool {
         let code = formula.split('"').step_by(2);
-        let mut words = code.flat_map(|code| code.split(|c: char| !c.is_alphanumeric() && !"_.".contains(c)));
-        !self.0.is_empty() && words.any(|word| self.0.contains(&word.to_lowercase()))
+        let mut message =
+            code.flat_map(|code| code.split(|c: char| !c.is_alphanumeric() && !"_.".contains(c)));
+        !self.0.is_empty() && message.any(|word| self.0.contains(&word.to_lowercase()))
     }
 }
 

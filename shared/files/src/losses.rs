@@ -203,17 +203,17 @@ impl Losses {
     /// Returns translated descriptions. `translate` receives the English singular and plural forms and the
     /// count. The count is substituted for `{count}` in the translated string.
     pub fn localized_descriptions(&self, translate: impl Fn(&str, &str, usize) -> String) -> Vec<String> {
-        let words = |(what, count): (&LossKind, &usize)| {
+        let message = |(what, count): (&LossKind, &usize)| {
             let (one, many) = what.plural_forms();
             translate(one, many, *count).replace("{count}", &count.to_string())
         };
-        self.0.iter().map(words).collect()
+        self.0.iter().map(message).collect()
     }
 }
 
 impl LossKind {
     fn plural_forms(self) -> (&'static str, &'static str) {
-        let uncounted = |words| (words, words);
+        let uncounted = |message| (message, message);
         match self {
             LossKind::Cells => msgid_plural(
                 "{count} table cell with no column header",

@@ -52,10 +52,10 @@ pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
 
 /// Splits alt text such as `Plan|300` or `Plan|300x200` into the description and the width in CSS pixels.
 pub fn split_image_width(alt: &str) -> (&str, Option<u16>) {
-    let (words, size) = alt.rsplit_once('|').unwrap_or_default();
+    let (alt_text, size) = alt.rsplit_once('|').unwrap_or_default();
     let (width, height) = size.trim().split_once('x').unwrap_or((size.trim(), "0"));
     let width = height.parse::<u16>().and(width.parse()).ok();
-    (if width.is_some() { words } else { alt }, width.filter(|it| *it > 0))
+    (if width.is_some() { alt_text } else { alt }, width.filter(|it| *it > 0))
 }
 
 /// Returns a callout's color as red, green and blue. Its background is this color at an opacity of 1/8.

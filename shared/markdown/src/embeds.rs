@@ -79,9 +79,9 @@ impl Embed {
         }
     }
 
-    /// Formats the embed as Markdown, with `words` as the alt text. An attachment becomes a link.
-    pub fn markdown(&self, words: &str) -> String {
-        let plain = words.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
+    /// Formats the embed as Markdown, with `alt_text` as the alt text. An attachment becomes a link.
+    pub fn markdown(&self, alt_text: &str) -> String {
+        let plain = alt_text.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
         let sign = if Embed::parse(&self.url()).is_some() { "!" } else { "" };
         format!("{sign}[{}]({})", plain.trim(), self.url())
     }

@@ -58,11 +58,11 @@ pub(crate) fn next_heading(edit: &mut MarkdownEdit) {
 
 pub(crate) fn link(edit: &mut MarkdownEdit) {
     const ADDRESS: &str = "https://";
-    let words = edit.selection.range();
-    edit.replace_all(vec![(words.start..words.start, "["), (words.end..words.end, &format!("]({ADDRESS})"))]);
-    let address = words.end + "[](".len();
-    edit.select(if words.is_empty() {
-        words.end + 1..words.end + 1
+    let range = edit.selection.range();
+    edit.replace_all(vec![(range.start..range.start, "["), (range.end..range.end, &format!("]({ADDRESS})"))]);
+    let address = range.end + "[](".len();
+    edit.select(if range.is_empty() {
+        range.end + 1..range.end + 1
     } else {
         address..address + ADDRESS.len()
     });

@@ -16,7 +16,7 @@ pub struct Heading {
     /// The heading level, starting at 1.
     pub level: u8,
     /// The heading text, without markup.
-    pub words: String,
+    pub title: String,
 }
 
 /// Returns the non-empty headings, up to `HEADINGS_MAX`.
@@ -25,14 +25,14 @@ pub fn outline(text: &str) -> Vec<Heading> {
     for (event, range) in parse(text) {
         match (event, &mut open) {
             (Event::Start(Tag::Heading { level, .. }), _) => {
-                open = Some(Heading { at: range.start, level: level as u8, words: String::new() });
+                open = Some(Heading { at: range.start, level: level as u8, title: String::new() });
             }
-            (Event::Text(words) | Event::Code(words), Some(heading)) => heading.words.push_str(&words),
-            (Event::InlineMath(tex), Some(heading)) => heading.words.extend(["$", &tex, "$"]),
-            (Event::FootnoteReference(label), Some(heading)) => heading.words.push_str(&label),
-            (Event::HardBreak, Some(heading)) => heading.words.push(' '),
+            (Event::Text(title) | Event::Code(title), Some(heading)) => heading.title.push_str(&title),
+            (Event::InlineMath(tex), Some(heading)) => heading.title.extend(["$", &tex, "$"]),
+            (Event::FootnoteReference(label), Some(heading)) => heading.title.push_str(&label),
+            (Event::HardBreak, Some(heading)) => heading.title.push(' '),
             (Event::End(TagEnd::Heading(_)), _) => {
-                headings.extend(open.take().filter(|it| !it.words.is_empty()))
+                headings.extend(open.take().filter(|it| !it.title.is_empty()))
             }
             _ => {}
         }
@@ -50,7 +50,7 @@ pub fn find_anchor(text: &str, url: &str) -> Option<usize> {
     }
     let (headings, key) =
         (outline(text), |it: &str| it.to_lowercase().replace(|it: char| !it.is_alphanumeric(), ""));
-    let find = |name, index| Some(headings.iter().filter(|it| key(&it.words) == key(name)).nth(index)?.at);
+    let find = |name, index| Some(headings.iter().filter(|it| key(&it.title) == key(name)).nth(index)?.at);
     find(&fragment, 0)
         .or_else(|| fragment.rsplit_once('-').and_then(|(name, at)| find(name, at.parse().ok()?)))
 }

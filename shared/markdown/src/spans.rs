@@ -382,19 +382,19 @@ impl<'a> SpanBuilder<'a> {
         self.add(whole, SpanKind::Link(address));
     }
 
-    fn add_text(&mut self, words: Range<usize>) {
+    fn add_text(&mut self, range: Range<usize>) {
         // The parser omits the backslash of an escape.
-        let is_escaped = self.read < words.start && self.text[..words.start].ends_with('\\');
+        let is_escaped = self.read < range.start && self.text[..range.start].ends_with('\\');
         if is_escaped {
             self.add_markup(
-                words.start - 1..words.start,
+                range.start - 1..range.start,
                 SpanKind::Hidden,
-                &(words.start - 1..words.start + 1),
+                &(range.start - 1..range.start + 1),
             );
         }
         // A footnote's definition may be outside the parsed part.
-        for (at, _) in self.text[words.clone()].match_indices("[^").filter(|(at, _)| *at > 0 || !is_escaped) {
-            self.footnote(words.start + at, "]");
+        for (at, _) in self.text[range.clone()].match_indices("[^").filter(|(at, _)| *at > 0 || !is_escaped) {
+            self.footnote(range.start + at, "]");
         }
     }
 
@@ -409,8 +409,8 @@ impl<'a> SpanBuilder<'a> {
             }
             self.add_markup(underline, SpanKind::Blank, &whole);
         } else if self.read > whole.start {
-            let words = self.trimmed(whole.start + usize::from(level)..whole.end).start;
-            self.add_markup(whole.start..words, SpanKind::Hidden, &(whole.start..last.end));
+            let range = self.trimmed(whole.start + usize::from(level)..whole.end).start;
+            self.add_markup(whole.start..range, SpanKind::Hidden, &(whole.start..last.end));
             self.add_markup(self.read..whole.end, SpanKind::Hidden, &(whole.start..last.end));
         }
         self.add(whole, SpanKind::Heading(level));

@@ -62,10 +62,10 @@ pub(crate) fn cells(text: &str, row: Range<usize>) -> Vec<Range<usize>> {
 
 /// A cell's trimmed content range. For an empty cell, the position after the first space.
 pub(crate) fn content(text: &str, cell: &Range<usize>) -> Range<usize> {
-    let words = text[cell.clone()].trim_matches(' ');
+    let plain = text[cell.clone()].trim_matches(' ');
     let start = cell.start
-        + if words.is_empty() { cell.len().min(1) } else { leading_run_len(&text[cell.clone()], " ") };
-    start..start + words.len()
+        + if plain.is_empty() { cell.len().min(1) } else { leading_run_len(&text[cell.clone()], " ") };
+    start..start + plain.len()
 }
 
 pub(crate) fn is_row(line: &str) -> bool {

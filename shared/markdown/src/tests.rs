@@ -166,7 +166,7 @@ fn behavior_matches_shared_fixtures() {
         }
         if name == "outline" {
             let lines: Vec<_> =
-                outline(&text).iter().map(|it| format!("{} {}", it.level, it.words)).collect();
+                outline(&text).iter().map(|it| format!("{} {}", it.level, it.title)).collect();
             assert_eq!(lines.join("¶"), after, "{case}");
             continue;
         }

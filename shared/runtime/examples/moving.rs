@@ -133,8 +133,8 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
         tokio::task::spawn_blocking(move || match way {
             MigrationMethod::Stream => {
                 let last = (SLOTS - 1).to_string();
-                let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", &target];
-                assert!(control.call(&words).is_ok());
+                let argv = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", &target];
+                assert!(control.call(&argv).is_ok());
                 wait::until("the slot migration completes", || {
                     format!("{:?}", control.call(&["CLUSTER", "GETSLOTMIGRATIONS"])).contains("success")
                 });

@@ -63,19 +63,19 @@ fn measure_cpu_per_message(cluster: &Cluster, pipeline: usize, messages: usize) 
     (0..pipeline).for_each(|_| write::request(&mut requests, &["PUBLISH", "channel", &payload]));
     let before = cpu_seconds(cluster.nodes());
     thread::scope(|scope| {
-        let heard = scope.spawn(|| receive_messages(&mut subscriber, messages));
+        let received = scope.spawn(|| receive_messages(&mut subscriber, messages));
         for _ in 0..messages / pipeline {
             publisher.send_raw(&requests);
             (0..pipeline).for_each(|_| assert_eq!(publisher.read().as_int(), Some(0), "failed to connect"));
         }
-        heard.join().expect("every message should be received");
+        received.join().expect("every message should be received");
     });
     (cpu_seconds(cluster.nodes()) - before) * 1e6 / messages as f64
 }
 
 fn receive_messages(subscriber: &mut BlockingConnection, messages: usize) {
-    for heard in 0..messages {
-        assert!(subscriber.try_read().is_some(), "sent {messages} messages, but received only {heard}");
+    for received in 0..messages {
+        assert!(subscriber.try_read().is_some(), "sent {messages} messages, but received only {received}");
     }
 }
 

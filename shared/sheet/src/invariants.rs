@@ -42,10 +42,10 @@ pub fn messages_leave_document_intact(kind: DocumentKind, frames: &[Vec<u8>]) {
     assert_eq!(read, self::read(&peer));
     assert_eq!(read, self::read(&loaded));
     let Some(edit) = valid_edit(loaded) else { return };
-    let heard = service.apply(&edit);
+    let received = service.apply(&edit);
     assert!(
-        matches!(heard, Ok(ApplyOutcome::New | ApplyOutcome::Known)),
-        "a valid edit was not applied: {heard:?}"
+        matches!(received, Ok(ApplyOutcome::New | ApplyOutcome::Known)),
+        "a valid edit was not applied: {received:?}"
     );
     service.snapshot().expect("failed to take a snapshot after a valid edit");
 }

@@ -1,10 +1,10 @@
 //! Limits for API requests. See `docs/building/http-api.md`.
 
 /// Maximum JSON request size, in bytes.
-pub const PROGRAM_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub const API_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// Maximum number of commands per request.
-pub const PROGRAM_COMMANDS_MAX: usize = 1_000;
+pub const API_COMMANDS_MAX: usize = 1_000;
 
 /// Maximum number of text matches that one command can change. The merge engine traverses the text once per
 /// match.
@@ -12,13 +12,13 @@ pub const TEXT_MATCHES_MAX: usize = 1_000;
 
 /// Maximum number of document replicas that a service keeps in memory for API clients. At the limit, the
 /// least recently used replica is evicted.
-pub const PROGRAM_SESSIONS_MAX: usize = 256;
+pub const API_SESSIONS_MAX: usize = 256;
 
 /// Maximum number of queued requests per document.
-pub const PROGRAM_WAITING_MAX: usize = 256;
+pub const API_WAITING_MAX: usize = 256;
 
 /// Maximum amount of text returned by a request to read values, in bytes.
-pub const PROGRAM_VALUES_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub const API_VALUES_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Maximum `Idempotency-Key` length, in bytes.
 pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 255;

@@ -78,7 +78,7 @@ fn hex(digit: u8) -> u8 {
 mod tests {
     use super::*;
 
-    fn words(line: &[u8]) -> Result<Vec<Vec<u8>>, ProtocolError> {
+    fn argv(line: &[u8]) -> Result<Vec<Vec<u8>>, ProtocolError> {
         let (mut scratch, mut args) = (Vec::new(), Vec::new());
         split(line, &mut scratch, &mut args)?;
         Ok(args.into_iter().map(|range| scratch[range].to_vec()).collect())
@@ -97,14 +97,14 @@ mod tests {
             (br#"a"b""#, &[b"ab"]),
         ] {
             let expected: Vec<Vec<u8>> = expected.iter().map(|w| w.to_vec()).collect();
-            assert_eq!(words(line), Ok(expected), "{}", line.escape_ascii());
+            assert_eq!(argv(line), Ok(expected), "{}", line.escape_ascii());
         }
     }
 
     #[test]
     fn rejects_unbalanced_quotes() {
         for line in [&b"SET k \"a"[..], b"SET k 'a", b"SET k \"a\"b", b"SET k 'a'b", b"\"\\"] {
-            assert_eq!(words(line), Err(ProtocolError::UnbalancedQuotes), "{}", line.escape_ascii());
+            assert_eq!(argv(line), Err(ProtocolError::UnbalancedQuotes), "{}", line.escape_ascii());
         }
     }
 }

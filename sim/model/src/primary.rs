@@ -154,6 +154,6 @@ pub(crate) fn reply(config: &Config, state: &mut ModelState, primary: CopyId) {
     let safe = safe_offset(config, state, primary);
     let node = state.node_mut(primary);
     node.floor = node.floor.max(safe as u8);
-    let told = node.log.prefix(safe);
-    state.report_saved(told);
+    let reported = node.log.prefix(safe);
+    state.report_saved(reported);
 }

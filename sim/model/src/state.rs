@@ -183,10 +183,10 @@ impl ModelState {
     }
 
     /// Records that these entries have been reported to clients as saved.
-    pub fn report_saved(&mut self, told: Log) {
-        if told.starts_with(&self.saved) {
-            self.saved = told;
-        } else if !self.saved.starts_with(&told) {
+    pub fn report_saved(&mut self, reported: Log) {
+        if reported.starts_with(&self.saved) {
+            self.saved = reported;
+        } else if !self.saved.starts_with(&reported) {
             self.broken.saved_twice = true;
         }
     }

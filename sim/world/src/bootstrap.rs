@@ -18,21 +18,21 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const LOOK: Duration = Duration::from_millis(100);
 
 /// Sends one command to a node, on a new connection.
-pub(crate) async fn query(host: &str, words: &[&str]) -> Option<Value> {
+pub(crate) async fn query(host: &str, argv: &[&str]) -> Option<Value> {
     let mut link = NodeConnection::open(host, TIMEOUT).await.ok()?;
-    link.request(words, TIMEOUT).await.ok()
+    link.request(argv, TIMEOUT).await.ok()
 }
 
 /// Sends one command to a node's database over a new connection.
-pub(crate) async fn query_db(host: &str, database: &str, words: &[&str]) -> Option<Value> {
+pub(crate) async fn query_db(host: &str, database: &str, argv: &[&str]) -> Option<Value> {
     let mut link = NodeConnection::open(host, TIMEOUT).await.ok()?;
     link.request(&["SELECT", database], TIMEOUT).await.ok()?.into_result().ok()?;
-    link.request(words, TIMEOUT).await.ok()
+    link.request(argv, TIMEOUT).await.ok()
 }
 
 /// Sends a command to a node, and returns its reply as text.
-pub(crate) async fn query_text(host: &str, words: &[&str]) -> Option<String> {
-    query(host, words).await?.as_str().map(str::to_owned)
+pub(crate) async fn query_text(host: &str, argv: &[&str]) -> Option<String> {
+    query(host, argv).await?.as_str().map(str::to_owned)
 }
 
 /// Forms the cluster, and waits until every node has discovered all the other nodes.
@@ -76,15 +76,15 @@ pub(crate) async fn run_admin_command(world: &Rc<World>, order: &SimFault) {
     let name = |node: usize| world.machines[node].name.as_str();
     match order {
         SimFault::Failover(node, manner) => {
-            let words = ["CLUSTER", "FAILOVER", manner].into_iter().filter(|word| !word.is_empty());
-            try_command(name(*node), &words.collect::<Vec<_>>()).await;
+            let argv = ["CLUSTER", "FAILOVER", manner].into_iter().filter(|word| !word.is_empty());
+            try_command(name(*node), &argv.collect::<Vec<_>>()).await;
         }
         SimFault::Migrate { first, count, to } => {
             let Some(id) = query_text(name(*to), &["CLUSTER", "MYID"]).await else { return };
             let (from, until) = (first.to_string(), (first + count - 1).to_string());
-            let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &from, &until, "NODE", &id];
+            let argv = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &from, &until, "NODE", &id];
             for node in (0..NODES).filter(|node| node != to) {
-                if try_command(name(node), &words).await {
+                if try_command(name(node), &argv).await {
                     world.leaving.set((*first, *count, trace::now() + HURRY));
                     world.count("migrations");
                 }
@@ -99,16 +99,16 @@ pub(crate) async fn run_admin_command(world: &Rc<World>, order: &SimFault) {
 }
 
 /// Sends a command. Returns true if the node accepts it.
-pub(crate) async fn try_command(name: &str, words: &[&str]) -> bool {
-    let answer = query(name, words).await;
-    trace::record("admin", format_args!("{name}: {words:?}: {answer:?}"));
+pub(crate) async fn try_command(name: &str, argv: &[&str]) -> bool {
+    let answer = query(name, argv).await;
+    trace::record("admin", format_args!("{name}: {argv:?}: {answer:?}"));
     matches!(answer, Some(Value::Simple(_)))
 }
 
-async fn require_command(name: &str, words: &[&str]) -> Result<(), String> {
-    match query(name, words).await {
+async fn require_command(name: &str, argv: &[&str]) -> Result<(), String> {
+    match query(name, argv).await {
         Some(value) if !matches!(value, Value::Error(_)) => Ok(()),
-        answer => Err(format!("{name} answers {words:?}: {answer:?}")),
+        answer => Err(format!("{name} answers {argv:?}: {answer:?}")),
     }
 }
 

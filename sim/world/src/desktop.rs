@@ -56,13 +56,13 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
         for notice in &batch.notices {
             trace::record(name, format_args!("receives: {notice:?}"));
         }
-        if let Some(news) = batch.document {
-            page.replica.apply(&news.updates).map_err(|error| error.to_string())?;
-            ready |= news.ready;
-            if let Some(closed) = news.closed {
+        if let Some(events) = batch.document {
+            page.replica.apply(&events.updates).map_err(|error| error.to_string())?;
+            ready |= events.ready;
+            if let Some(closed) = events.closed {
                 return Err(format!("the document was closed: {closed:?}"));
             }
-            if let Some(status) = news.status {
+            if let Some(status) = events.status {
                 let mut authors = world.authors.borrow_mut();
                 let before = authors.authors[author].saved;
                 let saved = authors.record_unsaved(author, status.unsaved, looked);

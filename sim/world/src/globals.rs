@@ -44,8 +44,8 @@ async fn add(host: &str, name: &str) -> Option<bool> {
          callback = function() return 'OK' end, flags = {{'no-writes'}}}}"
     );
     let mut link = NodeConnection::open(host, TIMEOUT).await.ok()?;
-    for words in [&["ACL", "SETUSER", name, "on", ">secret"][..], &["FUNCTION", "LOAD", &library]] {
-        link.request(words, TIMEOUT).await.ok()?.into_result().ok()?;
+    for argv in [&["ACL", "SETUSER", name, "on", ">secret"][..], &["FUNCTION", "LOAD", &library]] {
+        link.request(argv, TIMEOUT).await.ok()?.into_result().ok()?;
     }
     let counts = link.request(&["WAITAOF", "1", "1", "1000"], TIMEOUT).await.ok()?;
     Some(counts.elements()?.first()?.as_int()? == 1)
@@ -56,11 +56,11 @@ pub(crate) async fn check(world: &Rc<World>) {
     let saved = world.oracle.borrow().globals.clone();
     for (node, machine) in world.machines.iter().enumerate() {
         for (_, name) in saved.iter().filter(|(shard, _)| *shard == node % PRIMARIES) {
-            for words in [["AUTH", name, "secret"], ["FCALL_RO", name, "0"]] {
-                let answer = query(&machine.name, &words).await;
+            for argv in [["AUTH", name, "secret"], ["FCALL_RO", name, "0"]] {
+                let answer = query(&machine.name, &argv).await;
                 if answer.as_ref().and_then(Value::as_str) != Some("OK") {
                     world.report_failure(format!(
-                        "{}: {name} was saved, but {words:?} returned {answer:?}",
+                        "{}: {name} was saved, but {argv:?} returned {answer:?}",
                         machine.name
                     ));
                 }

@@ -51,17 +51,17 @@ pub(crate) async fn check(
 ) -> Result<(), String> {
     writes.sort_unstable();
     let [hash, counter, places, sorted] = companion_keys(stream);
-    let mut ask = async |words: &[&str]| match link.request(words, TIMEOUT).await {
-        Ok(Value::Error(error)) => Err(format!("{words:?} was rejected: {error}")),
-        answer => answer.map_err(|_| format!("no reply to {words:?}")),
+    let mut ask = async |argv: &[&str]| match link.request(argv, TIMEOUT).await {
+        Ok(Value::Error(error)) => Err(format!("{argv:?} was rejected: {error}")),
+        answer => answer.map_err(|_| format!("no reply to {argv:?}")),
     };
-    for words in [&["HKEYS", &hash][..], &["ZRANGE", &places, "0", "-1"], &["LRANGE", &sorted, "0", "-1"]] {
-        let mut held = numbers(&ask(words).await?);
-        if words[1] != sorted {
+    for argv in [&["HKEYS", &hash][..], &["ZRANGE", &places, "0", "-1"], &["LRANGE", &sorted, "0", "-1"]] {
+        let mut held = numbers(&ask(argv).await?);
+        if argv[1] != sorted {
             held.sort_unstable();
         }
         if held != writes {
-            return Err(format!("{} has {held:?}, but its stream has {writes:?}", words[1]));
+            return Err(format!("{} has {held:?}, but its stream has {writes:?}", argv[1]));
         }
     }
     // A HyperLogLog count is approximate.

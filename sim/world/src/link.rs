@@ -33,13 +33,13 @@ impl NodeConnection {
     }
 
     /// Sends a command and waits for the reply, with a timeout.
-    pub(crate) async fn request(&mut self, words: &[&str], time_max: Duration) -> Result<Value, NoReply> {
-        timeout(time_max, self.exchange(words)).await.map_err(|_| NoReply)?
+    pub(crate) async fn request(&mut self, argv: &[&str], time_max: Duration) -> Result<Value, NoReply> {
+        timeout(time_max, self.exchange(argv)).await.map_err(|_| NoReply)?
     }
 
-    async fn exchange(&mut self, words: &[&str]) -> Result<Value, NoReply> {
+    async fn exchange(&mut self, argv: &[&str]) -> Result<Value, NoReply> {
         let mut request = BytesMut::new();
-        write::request(&mut request, words);
+        write::request(&mut request, argv);
         self.stream.write_all(&request).await.map_err(|_| NoReply)?;
         loop {
             if let Some(value) = self.decoder.next(&mut self.input).map_err(|_| NoReply)? {

@@ -165,7 +165,7 @@ impl LoadClient {
         })?;
         let number = write.to_string();
         let script;
-        let words = match kind {
+        let argv = match kind {
             KeyKind::Register => vec!["SET", name, &number],
             KeyKind::Counter => vec!["INCR", name],
             KeyKind::Stream => vec!["XADD", name, "*", "n", &number],
@@ -175,7 +175,7 @@ impl LoadClient {
             }
         };
         self.world.count("sent");
-        match self.router.request(slot, &words).await {
+        match self.router.request(slot, &argv).await {
             RequestOutcome::Answered(value, on) => {
                 let saved = self.relies == Guarantee::Replies;
                 self.with_key(name, |key| {

@@ -202,14 +202,14 @@ fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
     let clients = node.clients.all();
     let unsent = clients.iter().map(|client| client.outbox.bytes());
     let links = bus.links.all();
-    let unsaid = links.iter().map(|link| link.queue.bytes());
+    let queued = links.iter().map(|link| link.queue.bytes());
     let pending = node.log.store().map_or(0, |store| store.status().pending_bytes);
     for (what, count) in [
         ("clients", clients.len()),
         ("blocked clients", clients.iter().filter(|client| client.is_blocked()).count()),
         ("bytes queued for a subscriber", unsent.max().unwrap_or(0)),
         ("links", links.len()),
-        ("bytes queued for a node", unsaid.max().unwrap_or(0)),
+        ("bytes queued for a node", queued.max().unwrap_or(0)),
         ("replicas", node.replication.feeds.all().len()),
         ("slot migrations", node.slot_migrations.all().len()),
         ("unwritten bytes", usize::try_from(pending).unwrap_or(usize::MAX)),

@@ -115,16 +115,16 @@ const PLANTS: [&str; 21] = [
 ];
 
 impl Arguments {
-    fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
-        let command = match words.next().as_deref() {
+    fn parse(mut arguments: impl Iterator<Item = String>) -> Result<Arguments, String> {
+        let command = match arguments.next().as_deref() {
             Some("run") => Command::Run,
             Some("meta") => Command::Meta,
             Some("plants") => Command::Plants,
             _ => return Err("expected run, meta or plants".into()),
         };
         let (mut seed, mut plant, mut trace) = (None, "", None);
-        while let Some(word) = words.next() {
-            let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
+        while let Some(word) = arguments.next() {
+            let value = arguments.next().ok_or_else(|| format!("{word} requires a value"))?;
             match word.as_str() {
                 "--seed" => {
                     seed = Some(value.parse().map_err(|_| format!("invalid seed '{value}'"))?);

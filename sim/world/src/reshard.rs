@@ -113,9 +113,9 @@ async fn migrate_slot(world: &Rc<World>, key: &str, to: usize, may_go_on: impl F
         }
         let Some(keys) = first_keys(source, &slot).await else { return false };
         let Some((database, key)) = keys.first() else { break };
-        let words = ["MIGRATE", &ip, &port, "", database, MIGRATE_MS, "REPLACE", "KEYS", key];
-        let answer = query_db(source, database, &words).await;
-        trace::record("admin", format_args!("{source}: {words:?}: {answer:?}"));
+        let argv = ["MIGRATE", &ip, &port, "", database, MIGRATE_MS, "REPLACE", "KEYS", key];
+        let answer = query_db(source, database, &argv).await;
+        trace::record("admin", format_args!("{source}: {argv:?}: {answer:?}"));
         if !matches!(answer, Some(Value::Simple(_))) {
             return false;
         }

@@ -53,7 +53,7 @@ impl Router {
 
     /// Sends a command to the owner of the slot. Follows redirects, because a redirected command was not
     /// executed.
-    pub(crate) async fn request(&mut self, slot: Slot, words: &[&str]) -> RequestOutcome {
+    pub(crate) async fn request(&mut self, slot: Slot, argv: &[&str]) -> RequestOutcome {
         for _ in 0..4 {
             let host = self.owner(slot);
             let Some((link, number)) = self.link(&host).await else {
@@ -61,7 +61,7 @@ impl Router {
                 sleep(REST).await;
                 continue;
             };
-            let answer = link.request(words, TIMEOUT).await;
+            let answer = link.request(argv, TIMEOUT).await;
             match answer {
                 Err(NoReply) => {
                     self.links.remove(&host);
@@ -78,7 +78,7 @@ impl Router {
                 Ok(Value::Error(error)) if error.code() == "ASK" => {
                     let to = error.detail().split(' ').nth(1).and_then(|to| to.rsplit_once(':'));
                     let Some((ip, _)) = to else { return RequestOutcome::Refused };
-                    return self.request_asking(ip, words).await;
+                    return self.request_asking(ip, argv).await;
                 }
                 Ok(Value::Error(_)) => {
                     self.owners.remove(&slot.number());
@@ -92,12 +92,12 @@ impl Router {
     }
 
     /// Sends a command, preceded by `ASKING`, to a node that is importing the slot.
-    async fn request_asking(&mut self, host: &str, words: &[&str]) -> RequestOutcome {
+    async fn request_asking(&mut self, host: &str, argv: &[&str]) -> RequestOutcome {
         let Some((link, number)) = self.link(host).await else { return RequestOutcome::Refused };
         let asking = link.request(&["ASKING"], TIMEOUT).await;
         let answer = match asking {
             Ok(Value::Error(_)) => return RequestOutcome::Refused,
-            Ok(_) => link.request(words, TIMEOUT).await,
+            Ok(_) => link.request(argv, TIMEOUT).await,
             // The command was not sent.
             Err(NoReply) => {
                 self.links.remove(host);

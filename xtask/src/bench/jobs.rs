@@ -16,18 +16,18 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     run.arg(rounds.to_string()).env("RUSTIDOCS_OTHER_SERVER", valkey);
     let json = run.read()?;
     let count = |run: &str, what: &str| json_metric(&json, &format!("{run}_{what}"));
-    let words = |run: &str| {
+    let describe = |run: &str| {
         let (lost, accepted) = (count(run, "lost")?, count(run, "accepted")?);
         let (repeated, elected) = (count(run, "repeated")?, count(run, "elected")?);
         Ok::<String, String>(format!("{lost} of {accepted}; {repeated} rerun; {elected} elections"))
     };
     let row = |what: &str, run: &str, peer: String| {
         let (what, lost) = (format!("{what}: accepted jobs that never ran"), count(run, "lost")?);
-        words(run).map(|ours| ReportRow::new(&what, ours, lost, Goal::AtMost(0.0)).versus(peer))
+        describe(run).map(|ours| ReportRow::new(&what, ours, lost, Goal::AtMost(0.0)).versus(peer))
     };
     let rows = vec![
-        row("BullMQ, 0.5 s stall", "short_ours", words("short_peer")?)?,
-        row("BullMQ, 2 s stall", "long_ours", words("long_peer")?)?,
+        row("BullMQ, 0.5 s stall", "short_ours", describe("short_peer")?)?,
+        row("BullMQ, 2 s stall", "long_ours", describe("long_peer")?)?,
         row("Celery, 0.5 s stall", "celery_ours", String::new())?,
     ];
     let how = format!(

@@ -114,7 +114,7 @@ impl Workload {
             Goal::AtMost(_) => middle(&|round| round[0].cpu_us / round[other].cpu_us),
         };
         let better = if (ratio(1) < ratio(2)) == matches!(self.goal, Goal::AtLeast(_)) { 1 } else { 2 };
-        let words = |at: usize| {
+        let describe = |at: usize| {
             format!(
                 "{:.0}/s, {:.2} µs",
                 middle(&|round| round[at].per_second),
@@ -129,11 +129,11 @@ impl Workload {
                 format!("{} of {bytes} bytes, pipeline {}", command.to_uppercase(), self.pipeline)
             }
         };
-        let mut peer = format!("{} ({})", words(better), SERVERS[better].0);
+        let mut peer = format!("{} ({})", describe(better), SERVERS[better].0);
         if rounds.iter().all(|round| round.len() == SERVERS.len()) {
             peer += &format!("; floor {:.2} µs", middle(&|round| round[3].cpu_us));
         }
-        ReportRow { what, ours: words(0), peer, figure: ratio(better), goal: self.goal }
+        ReportRow { what, ours: describe(0), peer, figure: ratio(better), goal: self.goal }
     }
 
     fn run(&self, server: &BenchServer) -> Result<Measurement, String> {
@@ -180,16 +180,16 @@ impl Workload {
 }
 
 fn measure_memory() -> Result<ReportSection, String> {
-    let words = |count: u32, pair: fn(u32) -> String| (0..count).map(pair).collect::<Vec<_>>().join(" ");
+    let describe = |count: u32, pair: fn(u32) -> String| (0..count).map(pair).collect::<Vec<_>>().join(" ");
     let mut rows = Vec::new();
     for (what, keys, command, rest) in [
         ("100-byte string", KEYS, "SET", "x".repeat(100)),
-        ("hash with 10 fields", KEYS / 5, "HSET", words(10, |at| format!("field:{at} value:{at:010}"))),
+        ("hash with 10 fields", KEYS / 5, "HSET", describe(10, |at| format!("field:{at} value:{at:010}"))),
         (
             "sorted set with 100 members",
             KEYS / 50,
             "ZADD",
-            words(100, |at| format!("{} member:{at:04}", at * 1_009)),
+            describe(100, |at| format!("{} member:{at:04}", at * 1_009)),
         ),
     ] {
         let bytes = |kind| {

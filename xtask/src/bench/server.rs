@@ -56,9 +56,9 @@ impl BenchServer {
         let folder =
             ensure_dir(&std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id())))?;
         let expand = |word: &str| word.strip_prefix("DIR").map(|rest| format!("{}{rest}", folder.display()));
-        let words: Vec<_> = arguments.into_iter().map(|word| expand(word).unwrap_or(word.into())).collect();
-        let words: Vec<_> = words.iter().map(String::as_str).collect();
-        let process = Service::start_with_output("the server", program, &words, Stdio::null())?;
+        let args: Vec<_> = arguments.into_iter().map(|word| expand(word).unwrap_or(word.into())).collect();
+        let args: Vec<_> = args.iter().map(String::as_str).collect();
+        let process = Service::start_with_output("the server", program, &args, Stdio::null())?;
         let mut server = BenchServer { port, process, folder };
         server.process.wait_until_listening(port).map(|()| server)
     }

@@ -53,28 +53,29 @@ pub(super) fn test() -> TaskResult {
 fn start_minio(programs: &Path, folder: &str, port: u16) -> Result<Service, String> {
     let env =
         format!("MINIO_ROOT_USER={KEY_ID} MINIO_ROOT_PASSWORD={SECRET} MINIO_BROWSER=off MINIO_UPDATE=off");
-    let words = ["server", "--quiet", "--address", &format!("127.0.0.1:{port}"), folder].map(str::to_owned);
-    let server = start("MinIO", &env, &programs.join("minio"), &words)?;
+    let arguments =
+        ["server", "--quiet", "--address", &format!("127.0.0.1:{port}"), folder].map(str::to_owned);
+    let server = start("MinIO", &env, &programs.join("minio"), &arguments)?;
     create_bucket(port).map(|()| server)
 }
 
 fn start_seaweedfs(programs: &Path, folder: &str, port: u16) -> Result<Service, String> {
-    let mut words = vec!["-logtostderr=false".to_owned(), format!("-logdir={folder}")];
+    let mut arguments = vec!["-logtostderr=false".to_owned(), format!("-logdir={folder}")];
     let fixed = "server -s3 -ip=127.0.0.1 -s3.port.iceberg=0 -master.volumeSizeLimitMB=64";
-    words.extend(fixed.split(' ').map(str::to_owned));
-    words.extend([
+    arguments.extend(fixed.split(' ').map(str::to_owned));
+    arguments.extend([
         format!("-dir={folder}"),
         format!("-s3.port={port}"),
         format!("-s3.port.grpc={}", free_port()?),
     ]);
     for part in ["master", "volume", "filer"] {
-        words.extend([
+        arguments.extend([
             format!("-{part}.port={}", free_port()?),
             format!("-{part}.port.grpc={}", free_port()?),
         ]);
     }
     let env = format!("AWS_ACCESS_KEY_ID={KEY_ID} AWS_SECRET_ACCESS_KEY={SECRET}");
-    let server = start("SeaweedFS", &env, &programs.join("weed"), &words)?;
+    let server = start("SeaweedFS", &env, &programs.join("weed"), &arguments)?;
     create_bucket(port).map(|()| server)
 }
 
@@ -89,9 +90,9 @@ fn start_garage(programs: &Path, folder: &str, port: u16) -> Result<Service, Str
     std::fs::write(&file, settings).map_err(|error| format!("{file}: {error}"))?;
     let server = start("Garage", "RUST_LOG=warn", &program, &["-c", &file, "server"].map(str::to_owned))?;
     curl(port, "").run()?;
-    let garage = |words: &str| {
+    let garage = |arguments: &str| {
         let mut command = Command::new(&program);
-        command.env("RUST_LOG", "warn").args(["-c", &file]).args(words.split_whitespace()).read()
+        command.env("RUST_LOG", "warn").args(["-c", &file]).args(arguments.split_whitespace()).read()
     };
     let node = garage("node id --quiet")?;
     garage(&format!(
@@ -105,11 +106,11 @@ fn start_garage(programs: &Path, folder: &str, port: u16) -> Result<Service, Str
 }
 
 /// Starts a program. `env` is a space-separated list of `NAME=VALUE` pairs.
-fn start(name: &'static str, env: &str, program: &Path, words: &[String]) -> Result<Service, String> {
+fn start(name: &'static str, env: &str, program: &Path, arguments: &[String]) -> Result<Service, String> {
     let program = program.to_string_lossy();
-    let words: Vec<&str> =
-        env.split(' ').chain([&*program]).chain(words.iter().map(String::as_str)).collect();
-    Service::start(name, "env".as_ref(), &words)
+    let arguments: Vec<&str> =
+        env.split(' ').chain([&*program]).chain(arguments.iter().map(String::as_str)).collect();
+    Service::start(name, "env".as_ref(), &arguments)
 }
 
 fn create_bucket(port: u16) -> TaskResult {

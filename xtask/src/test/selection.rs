@@ -39,11 +39,11 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Parses `[--system | --all] [-p CRATE]… [-E FILTERSET]…`, and keeps other arguments for nextest.
-    pub(super) fn parse(words: &[String]) -> Result<Selection, String> {
+    pub(super) fn parse(args: &[String]) -> Result<Selection, String> {
         let mut selection =
             Selection { scope: Scope::Default, filtersets: Vec::new(), arguments: Vec::new() };
-        let mut words = words.iter();
-        while let Some(word) = words.next() {
+        let mut args = args.iter();
+        while let Some(word) = args.next() {
             match word.as_str() {
                 "--system" | "--all" if selection.scope != Scope::Default => {
                     return Err("use either --system or --all".to_owned());
@@ -51,11 +51,11 @@ impl Selection {
                 "--system" => selection.scope = Scope::System,
                 "--all" => selection.scope = Scope::All,
                 "-p" | "--package" => {
-                    let name = words.next().ok_or_else(|| format!("{word} requires a crate name"))?;
+                    let name = args.next().ok_or_else(|| format!("{word} requires a crate name"))?;
                     selection.filtersets.push(format!("package({name})"));
                 }
                 "-E" | "--filterset" => {
-                    selection.filtersets.push(words.next().ok_or("-E requires a filterset")?.clone());
+                    selection.filtersets.push(args.next().ok_or("-E requires a filterset")?.clone());
                 }
                 _ => selection.arguments.push(word.clone()),
             }

@@ -153,11 +153,11 @@ impl<'t> Crate<'t> {
     fn check_cycles(&self, arrows: &ImportEdges<'t>, faults: &mut Vec<String>) {
         let reached: Vec<BTreeSet<usize>> =
             (0..self.files.len()).map(|from| reachable_files(arrows, from)).collect();
-        let mut told = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for from in 0..self.files.len() {
             let circle: BTreeSet<usize> =
                 reached[from].iter().copied().filter(|&other| reached[other].contains(&from)).collect();
-            if circle.len() <= CIRCLE_FILES_MAX || !told.insert(circle.clone()) {
+            if circle.len() <= CIRCLE_FILES_MAX || !reported.insert(circle.clone()) {
                 continue;
             }
             let inside = arrows.iter().filter(|((from, to), _)| circle.contains(from) && circle.contains(to));
@@ -216,15 +216,15 @@ impl<'t> File<'t> {
     }
 
     fn read(&mut self, text: &'t str) {
-        let words = tokenize(strip_tests(text));
-        let mut words = words.iter().copied().peekable();
+        let tokens = tokenize(strip_tests(text));
+        let mut tokens = tokens.iter().copied().peekable();
         let mut is_pub = false;
-        while let Some(word) = words.next() {
+        while let Some(word) = tokens.next() {
             match word {
                 // Ignore `use<'_>` bounds in types.
-                "use" if words.peek() != Some(&"<") => {
+                "use" if tokens.peek() != Some(&"<") => {
                     let mut found = Vec::new();
-                    read_use(&mut words, &mut Vec::new(), &mut found);
+                    read_use(&mut tokens, &mut Vec::new(), &mut found);
                     for (name, path) in found {
                         self.uses.insert(name, path);
                         if is_pub {
@@ -232,11 +232,11 @@ impl<'t> File<'t> {
                         }
                     }
                 }
-                "." => drop(words.next()),
+                "." => drop(tokens.next()),
                 _ if is_identifier(word) => {
                     let mut path = vec![word];
-                    while words.next_if_eq(&"::").is_some() {
-                        path.extend(words.next_if(|word| is_identifier(word)));
+                    while tokens.next_if_eq(&"::").is_some() {
+                        path.extend(tokens.next_if(|word| is_identifier(word)));
                     }
                     self.paths.insert(path);
                 }
@@ -250,22 +250,22 @@ impl<'t> File<'t> {
 
 /// Parses one `use` tree, up to the delimiter that follows it.
 fn read_use<'t>(
-    words: &mut Peekable<impl Iterator<Item = &'t str>>,
+    tokens: &mut Peekable<impl Iterator<Item = &'t str>>,
     path: &mut Path<'t>,
     found: &mut Vec<(&'t str, Path<'t>)>,
 ) {
     let depth = path.len();
     let mut name = None;
-    while let Some(word) = words.next_if(|word| !matches!(*word, "," | "}" | ";")) {
+    while let Some(word) = tokens.next_if(|word| !matches!(*word, "," | "}" | ";")) {
         match word {
             "::" => {}
-            "as" => name = words.next(),
+            "as" => name = tokens.next(),
             "{" => {
-                while words.peek().is_some_and(|word| !matches!(*word, "}" | ";")) {
-                    read_use(words, path, found);
-                    words.next_if_eq(&",");
+                while tokens.peek().is_some_and(|word| !matches!(*word, "}" | ";")) {
+                    read_use(tokens, path, found);
+                    tokens.next_if_eq(&",");
                 }
-                words.next();
+                tokens.next();
                 return path.truncate(depth);
             }
             _ => path.push(word),
@@ -291,7 +291,7 @@ fn is_identifier(word: &str) -> bool {
 
 /// Tokenizes source code, skipping comments and strings.
 fn tokenize(mut text: &str) -> Vec<&str> {
-    let mut words = Vec::new();
+    let mut tokens = Vec::new();
     while let Some(first) = text.chars().next() {
         let behind = |end: &str| text[1..].find(end).map_or(text.len(), |at| 1 + at + end.len());
         let letters =
@@ -309,10 +309,10 @@ fn tokenize(mut text: &str) -> Vec<&str> {
             _ => (first.len_utf8(), !first.is_whitespace()),
         };
         let (word, rest) = text.split_at(len.min(text.len()));
-        words.extend(is_word.then_some(word));
+        tokens.extend(is_word.then_some(word));
         text = rest;
     }
-    words
+    tokens
 }
 
 /// Length of a string literal, including quotes.

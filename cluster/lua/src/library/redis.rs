@@ -78,18 +78,18 @@ fn raise_error<T>(state: &mut State, message: &str) -> Result<T> {
 /// Encodes the arguments of the running function as a command.
 fn encode(
     state: &State,
-    ScriptCommand { request, words }: &mut ScriptCommand,
+    ScriptCommand { request, arg_ranges }: &mut ScriptCommand,
 ) -> std::result::Result<(), &'static str> {
     if state.count() == 0 {
         return Err("Please specify at least one argument for this redis lib call");
     }
     request.clear();
-    words.clear();
+    arg_ranges.clear();
     write::array(request, state.count());
     for index in 1..=state.count() {
         let mut append = |word: &[u8]| {
             write::bulk(request, word);
-            words.push(request.len() - 2 - word.len()..request.len() - 2);
+            arg_ranges.push(request.len() - 2 - word.len()..request.len() - 2);
         };
         match state.argument(index) {
             word @ Val::Str(_) => append(state.bytes(word)),
@@ -191,9 +191,9 @@ fn set_replication(state: &mut State) -> Result<u32> {
 }
 
 fn log(state: &mut State) -> Result<u32> {
-    let words = (2..=state.count()).filter_map(|index| state.text(state.argument(index)));
-    let words = words.map(|word| word.chars().take(LOGGED_MAX).collect::<String>());
-    let text = words.collect::<Vec<_>>().join(" ").chars().take(LOGGED_MAX).collect::<String>();
+    let arg_ranges = (2..=state.count()).filter_map(|index| state.text(state.argument(index)));
+    let arg_ranges = arg_ranges.map(|word| word.chars().take(LOGGED_MAX).collect::<String>());
+    let text = arg_ranges.collect::<Vec<_>>().join(" ").chars().take(LOGGED_MAX).collect::<String>();
     match state.check_integer(1) {
         _ if state.count() < 2 => return raise_error(state, "redis.log() requires two arguments or more."),
         Ok(0) => tracing::trace!(?text, "script log message"),

@@ -17,7 +17,7 @@ struct EchoHost {
 
 impl ScriptHost for EchoHost {
     fn call(&mut self, command: &ScriptCommand, _: Protocol, reply: &mut Vec<u8>) {
-        write::bulk(reply, &command.request[command.words.last().unwrap().clone()]);
+        write::bulk(reply, &command.request[command.arg_ranges.last().unwrap().clone()]);
     }
 
     fn is_allowed(&mut self, _: &ScriptCommand) -> Option<bool> {

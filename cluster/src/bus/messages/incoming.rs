@@ -26,7 +26,7 @@ pub struct IncomingLink {
     /// Creation time in Unix milliseconds.
     pub since_unix_ms: u64,
     /// The version of our interest set that the peer has acknowledged, or 0 if none.
-    heard: AtomicU64,
+    acknowledged: AtomicU64,
     /// True once message delivery has stopped. The lock is held while messages are being delivered.
     closed: Mutex<bool>,
     /// Set together with `closed`, to wake waiting tasks.
@@ -38,7 +38,7 @@ impl IncomingLink {
         IncomingLink {
             peer,
             since_unix_ms,
-            heard: AtomicU64::new(0),
+            acknowledged: AtomicU64::new(0),
             closed: Mutex::new(false),
             ended: watch::Sender::new(false),
         }
@@ -63,11 +63,11 @@ impl IncomingLink {
     }
 
     pub(super) fn acked_version(&self) -> u64 {
-        self.heard.load(Ordering::Acquire)
+        self.acknowledged.load(Ordering::Acquire)
     }
 
     pub(super) fn record_ack(&self, version: u64) {
-        self.heard.fetch_max(version, Ordering::AcqRel);
+        self.acknowledged.fetch_max(version, Ordering::AcqRel);
     }
 }
 
@@ -132,11 +132,11 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: 
 async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let interest = &bus.pubsub().interest;
     let mut versions = interest.watch_version();
-    let mut told = None;
+    let mut reported = None;
     let (mut packets, mut buffer): (Vec<Bytes>, _) = (Vec::new(), Vec::new());
     loop {
-        if let Some((version, update)) = interest.changes_since(told) {
-            told = Some(version);
+        if let Some((version, update)) = interest.changes_since(reported) {
+            reported = Some(version);
             bus.counters.record_sent(link_packet::kind(&update), 1);
             packets.push(link_packet::encode_interest(bus.my_id(), version, &update));
             let timeout = bus.messages.timeout();
@@ -192,7 +192,7 @@ fn handle_packets(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize
                 bus.counters.record_received(frame.kind);
                 bus.pubsub().deliver(channel, payload);
             }
-            LinkPacket::Heard(version) => {
+            LinkPacket::Ack(version) => {
                 bus.counters.record_received(frame.kind);
                 bus.messages.incoming.record_ack(link, version);
             }

@@ -5,7 +5,7 @@
 //! - `Interest`: 8-byte version; 1 byte, set to 1 if there are patterns; 2,048 bytes of channel slots.
 //! - `InterestChanges`: an 8-byte version and a 2-byte change count. Each change consists of a 2-byte slot
 //!   number (16,384 for patterns) and a 1-byte flag that is 1 if the sender is now subscribed.
-//! - `InterestHeard`: 8-byte version.
+//! - `InterestAck`: 8-byte version.
 
 use bytes::Bytes;
 use shared::limits::{BUS_PACKET_BYTES_MAX, INTEREST_CHANGES_MAX, SLOTS};
@@ -40,7 +40,7 @@ pub enum LinkPacket<'p> {
     Interest(u64, InterestUpdate),
     /// Acknowledges a version of the interest set. The sender filters all subsequent messages using that
     /// version.
-    Heard(u64),
+    Ack(u64),
 }
 
 /// Decodes a packet body.
@@ -65,7 +65,7 @@ pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, PacketError> {
         PacketKind::InterestChanges => {
             LinkPacket::Interest(u64::read(body)?, InterestUpdate::Changes(read_changes(body)?))
         }
-        PacketKind::InterestHeard => LinkPacket::Heard(u64::read(body)?),
+        PacketKind::InterestAck => LinkPacket::Ack(u64::read(body)?),
         other => return Err(PacketError::Link(other)),
     };
     if rest.is_empty() { Ok(packet) } else { Err(PacketError::Long) }
@@ -146,7 +146,7 @@ pub fn encode_interest(sender: NodeId, version: u64, update: &InterestUpdate) ->
 
 /// Encodes an acknowledgment of an interest version.
 pub fn encode_interest_ack(sender: NodeId, version: u64) -> Bytes {
-    let mut out = begin(sender, PacketKind::InterestHeard, 8);
+    let mut out = begin(sender, PacketKind::InterestAck, 8);
     out.extend_from_slice(&version.to_be_bytes());
     finish(out)
 }

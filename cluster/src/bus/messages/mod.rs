@@ -6,7 +6,7 @@
 //! every message, so that no subscriber misses any.
 //!
 //! When a SUBSCRIBE extends the interest set, its reply is delayed until every publishing peer has
-//! acknowledged the update, for up to [`INTEREST_HEARD_MS_MAX`]. Any message published afterward, on any
+//! acknowledged the update, for up to [`INTEREST_ACK_MS_MAX`]. Any message published afterward, on any
 //! node, therefore reaches the subscriber. A peer that times out is disconnected, and initially forwards
 //! every message after it reconnects.
 //!
@@ -32,7 +32,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use rustidocs_runtime::time::{self, Duration};
-use shared::limits::INTEREST_HEARD_MS_MAX;
+use shared::limits::INTEREST_ACK_MS_MAX;
 use shared::node_id::NodeId;
 use shared::slot::Slot;
 
@@ -62,9 +62,9 @@ pub struct MessageLinks {
 /// alive.
 pub(super) fn dial_target(member: &Member) -> Option<(NodeId, SocketAddr)> {
     let failed = matches!(member.health, Health::Failed { .. });
-    let heard = member.is_reachable() || member.contact.open_link().is_some();
+    let is_in_contact = member.is_reachable() || member.contact.open_link().is_some();
     let address = member.address.and_then(|address| address.bus())?;
-    (member.has_joined() && heard && !failed).then_some((member.id, address))
+    (member.has_joined() && is_in_contact && !failed).then_some((member.id, address))
 }
 
 impl MessageLinks {
@@ -132,7 +132,7 @@ impl MessageLinks {
     /// Waits for all publishing peers to acknowledge this version of the interest set, and disconnects any
     /// peer that times out.
     pub async fn wait_for_interest_ack(&self, version: u64) {
-        let deadline = Duration::from_millis(INTEREST_HEARD_MS_MAX);
+        let deadline = Duration::from_millis(INTEREST_ACK_MS_MAX);
         if time::timeout(deadline, self.incoming.wait_for_interest_ack(version)).await.is_err() {
             self.incoming.disconnect_unacked(version);
         }

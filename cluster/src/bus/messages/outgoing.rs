@@ -117,12 +117,12 @@ async fn serve(bus: &Bus, link: &OutgoingLink, mut stream: TcpStream) -> LinkClo
         tracing::debug!(%error, "no TCP_NODELAY");
     }
     let (reader, writer) = stream.split();
-    let (heard, hearing) = watch::channel(None);
+    let (acknowledged, hearing) = watch::channel(None);
     let ended = tokio::select! {
         biased;
         () = link.reset.notified() => LinkCloseReason::Stuck,
         ended = write(bus, link, writer, hearing) => ended,
-        ended = read(bus, link, reader, heard) => ended,
+        ended = read(bus, link, reader, acknowledged) => ended,
     };
     if let LinkCloseReason::Packet(error) = &ended {
         tracing::warn!(peer = %link.peer, %error, "message link closed");
@@ -136,7 +136,7 @@ async fn write(
     bus: &Bus,
     link: &OutgoingLink,
     mut writer: WriteHalf<'_>,
-    mut heard: watch::Receiver<Option<u64>>,
+    mut acknowledged: watch::Receiver<Option<u64>>,
 ) -> LinkCloseReason {
     let mut buffer = Vec::new();
     let mut packets: Vec<Bytes> = vec![link_packet::encode_handshake(bus.my_id(), link.peer)];
@@ -149,10 +149,10 @@ async fn write(
         }
         tokio::select! {
             biased;
-            changed = heard.changed() => {
-                let version = *heard.borrow_and_update();
+            changed = acknowledged.changed() => {
+                let version = *acknowledged.borrow_and_update();
                 let (Ok(()), Some(version)) = (changed, version) else { return LinkCloseReason::Here };
-                bus.counters.record_sent(PacketKind::InterestHeard, 1);
+                bus.counters.record_sent(PacketKind::InterestAck, 1);
                 packets.push(link_packet::encode_interest_ack(bus.my_id(), version));
             }
             open = link.queue.take(&mut packets) => {
@@ -169,7 +169,7 @@ async fn read(
     bus: &Bus,
     link: &OutgoingLink,
     mut reader: ReadHalf<'_>,
-    heard: watch::Sender<Option<u64>>,
+    acknowledged: watch::Sender<Option<u64>>,
 ) -> LinkCloseReason {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
@@ -181,7 +181,7 @@ async fn read(
         loop {
             match handle_packet(bus, link, &buffer) {
                 Ok(Some((version, bytes))) => {
-                    heard.send_replace(Some(version));
+                    acknowledged.send_replace(Some(version));
                     buffer.advance(bytes);
                 }
                 Ok(None) => break,

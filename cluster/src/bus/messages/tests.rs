@@ -50,7 +50,7 @@ proptest! {
             (link_packet::encode_handshake(sender, peer), LinkPacket::Publisher(peer)),
             (publish, LinkPacket::Publish { channel: &channel, payload: &payload }),
             (link_packet::encode_interest(sender, version, &update), LinkPacket::Interest(version, update.clone())),
-            (link_packet::encode_interest_ack(sender, version), LinkPacket::Heard(version)),
+            (link_packet::encode_interest_ack(sender, version), LinkPacket::Ack(version)),
         ];
         for (bytes, packet) in packets {
             prop_assert_eq!(frame(&bytes).sender, sender);
@@ -70,7 +70,7 @@ proptest! {
             Ok(LinkPacket::Interest(version, update)) => {
                 prop_assert_eq!(link_packet::encode_interest(node_id(1), version, &update).len(), frame.len());
             }
-            Ok(LinkPacket::Publisher(_) | LinkPacket::Heard(_)) | Err(_) => {}
+            Ok(LinkPacket::Publisher(_) | LinkPacket::Ack(_)) | Err(_) => {}
         }
     }
 }
@@ -85,7 +85,7 @@ fn rejects_invalid_fields_despite_valid_crc() {
     let many = [&[0; 8][..], &many, &[0; 3 * (INTEREST_CHANGES_MAX + 1)]].concat();
     assert_eq!(read(PacketKind::InterestChanges, &many), PacketError::Value("too many changes"));
     assert_eq!(read(PacketKind::Publish, &[0, 0, 0, 3, b'c', b'h']), PacketError::Short);
-    assert_eq!(read(PacketKind::InterestHeard, &[0; 9]), PacketError::Long);
+    assert_eq!(read(PacketKind::InterestAck, &[0; 9]), PacketError::Long);
     assert_eq!(read(PacketKind::Interest, &[0; 8 + SlotSet::WIRE_BYTES]), PacketError::Short);
 }
 
@@ -172,8 +172,8 @@ async fn new_subscription_waits_until_all_peers_acknowledge_or_time_out() {
     messages.incoming.add(&two);
     messages.incoming.record_ack(&one, 5);
     assert!(!messages.incoming.all_acked(5));
-    let heard = async { messages.incoming.record_ack(&two, 6) };
-    tokio::join!(biased; messages.wait_for_interest_ack(5), heard);
+    let received = async { messages.incoming.record_ack(&two, 6) };
+    tokio::join!(biased; messages.wait_for_interest_ack(5), received);
     assert_eq!(messages.incoming.len(), 2, "all peers have acknowledged");
 
     messages.wait_for_interest_ack(6).await;

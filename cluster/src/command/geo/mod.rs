@@ -57,12 +57,12 @@ fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     let places = (first..args.len()).step_by(3);
     let scores = places.clone().map(|at| Ok(parse_point(&args, at)?.score().to_string()));
     let scores = scores.collect::<Result<Vec<_>>>()?;
-    let mut words: Vec<&[u8]> = vec![b"ZADD"];
-    words.extend((1..first).map(|at| args.at(at)));
-    words.extend(scores.iter().zip(places).flat_map(|(score, at)| [score.as_bytes(), args.at(at + 2)]));
-    sorted_set::add::zadd(context, OwnedRequest::from_words(words.iter().copied()).args(), reply)?;
+    let mut argv: Vec<&[u8]> = vec![b"ZADD"];
+    argv.extend((1..first).map(|at| args.at(at)));
+    argv.extend(scores.iter().zip(places).flat_map(|(score, at)| [score.as_bytes(), args.at(at + 2)]));
+    sorted_set::add::zadd(context, OwnedRequest::from_argv(argv.iter().copied()).args(), reply)?;
     if context.has_changed() {
-        context.log_effect(&words);
+        context.log_effect(&argv);
     }
     Ok(())
 }

@@ -94,9 +94,9 @@ fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
     context.log_effect(&[b"DEL", key]);
     let scored: Vec<_> = members.iter().map(|entry| (double::text(entry.score), entry.member)).collect();
     for some in scored.chunks(MEMBERS_PER_EFFECT) {
-        let mut words: Vec<&[u8]> = vec![b"ZADD", key];
-        words.extend(some.iter().flat_map(|(score, member)| [score.as_bytes(), *member]));
-        context.log_effect(&words);
+        let mut argv: Vec<&[u8]> = vec![b"ZADD", key];
+        argv.extend(some.iter().flat_map(|(score, member)| [score.as_bytes(), *member]));
+        context.log_effect(&argv);
     }
 }
 

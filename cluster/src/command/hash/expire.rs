@@ -185,8 +185,8 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
     let fields = field_list::parse_with_options(&args, 2, 2, |indices| options.add(&args, indices, FLAGS))?;
-    let words: Vec<&[u8]> = fields.map(|at| args.at(at)).collect();
-    let (pairs, _) = words.as_chunks::<2>();
+    let argv: Vec<&[u8]> = fields.map(|at| args.at(at)).collect();
+    let (pairs, _) = argv.as_chunks::<2>();
     let old = context.hash(key)?;
     let existed = old.is_some();
     if options.key_exists.is_some_and(|wanted| wanted != existed) {
@@ -224,7 +224,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         context.add_event(key, KeyspaceEvent::FIELD_DEADLINE);
     }
     effect.extend([b"FIELDS", count.as_bytes()]);
-    effect.extend(words);
+    effect.extend(argv);
     context.log_effect(&effect);
     reply.finish(1)
 }

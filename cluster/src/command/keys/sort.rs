@@ -241,9 +241,8 @@ fn store(context: &mut KeyContext<'_>, key: &[u8], values: &[Cow<'_, [u8]>]) {
     }
     context.log_effect(&[b"DEL", key]);
     for some in values.chunks(ELEMENTS_PER_EFFECT) {
-        let words: Vec<&[u8]> =
-            [b"RPUSH", key].into_iter().chain(some.iter().map(|value| &**value)).collect();
-        context.log_effect(&words);
+        let argv: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(some.iter().map(|value| &**value)).collect();
+        context.log_effect(&argv);
     }
 }
 

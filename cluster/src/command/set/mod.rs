@@ -98,8 +98,8 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     if all {
         context.log_effect(&[b"DEL", args.at(1)]);
     } else {
-        let words: Vec<&[u8]> = [&b"SREM"[..], args.at(1)].into_iter().chain(taken.iter()).collect();
-        context.log_effect(&words);
+        let argv: Vec<&[u8]> = [&b"SREM"[..], args.at(1)].into_iter().chain(taken.iter()).collect();
+        context.log_effect(&argv);
     }
     Ok(())
 }

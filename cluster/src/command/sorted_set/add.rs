@@ -41,14 +41,14 @@ impl Options {
         Ok((options, at))
     }
 
-    fn check(&self, words: usize) -> Result {
-        ensure!(words > 0 && words.is_multiple_of(2), CommandError::Syntax);
+    fn check(&self, argc: usize) -> Result {
+        ensure!(argc > 0 && argc.is_multiple_of(2), CommandError::Syntax);
         if self.only_new && self.only_there {
             bail!("ERR XX and NX options at the same time are not compatible");
         }
         let conditions = u8::from(self.only_new) + u8::from(self.only_greater) + u8::from(self.only_less);
         ensure!(conditions <= 1, "ERR GT, LT, and/or NX options at the same time are not compatible");
-        ensure!(!self.increment || words == 2, "ERR INCR option supports a single increment-element pair");
+        ensure!(!self.increment || argc == 2, "ERR INCR option supports a single increment-element pair");
         Ok(())
     }
 

@@ -66,8 +66,8 @@ fn pop_members(
     }
     set.remove_ranks(ranks);
     context.mark_changed(key);
-    let words: Vec<&[u8]> = [&b"ZREM"[..], key].into_iter().chain(effect.iter()).collect();
-    context.log_effect(&words);
+    let argv: Vec<&[u8]> = [&b"ZREM"[..], key].into_iter().chain(effect.iter()).collect();
+    context.log_effect(&argv);
     Ok(())
 }
 

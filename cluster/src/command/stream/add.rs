@@ -163,8 +163,8 @@ impl Options {
 
 pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options::parse(args, true)?;
-    let words = args.len() - options.rest;
-    ensure!(words >= 2 && words.is_multiple_of(2), CommandError::Arity("xadd".to_owned()));
+    let argc = args.len() - options.rest;
+    ensure!(argc >= 2 && argc.is_multiple_of(2), CommandError::Arity("xadd".to_owned()));
     if matches!(options.id, Some(RequestedId::This(StreamId::MIN))) {
         bail!("ERR The ID specified in XADD must be greater than 0-0");
     }
@@ -204,15 +204,15 @@ fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, add
     }
     let mut text = [0; StreamId::TEXT_BYTES_MAX];
     let len;
-    let mut words: Vec<&[u8]> = Vec::with_capacity(args.len() + 3);
-    words.extend([&b"XADD"[..], args.at(1)]);
+    let mut argc: Vec<&[u8]> = Vec::with_capacity(args.len() + 3);
+    argc.extend([&b"XADD"[..], args.at(1)]);
     if added.trimmed > 0 {
         len = added.len.to_string();
-        words.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
+        argc.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
     }
-    words.push(added.id.format_into(&mut text));
-    words.extend(args.from(options.rest));
-    context.log_effect(&words);
+    argc.push(added.id.format_into(&mut text));
+    argc.extend(args.from(options.rest));
+    context.log_effect(&argc);
 }
 
 pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -24,7 +24,7 @@ use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 const LOGGED_ENTRIES_MAX: usize = 1_000;
 
 /// Number of `XDELIVERED` arguments before the entries.
-const HEAD_WORDS: usize = 9;
+const HEADER_ARGUMENTS: usize = 9;
 
 /// The result of a consumer's read or claim attempt.
 pub(super) struct Delivery<'a> {
@@ -123,14 +123,15 @@ impl<'a> Delivery<'a> {
 }
 
 fn log(context: &mut KeyContext<'_>, names: &[&[u8]], texts: &[String]) {
-    let words: Vec<&[u8]> = names.iter().copied().chain(texts.iter().map(String::as_bytes)).collect();
-    context.log_effect(&words);
+    let argv: Vec<&[u8]> = names.iter().copied().chain(texts.iter().map(String::as_bytes)).collect();
+    context.log_effect(&argv);
 }
 
 /// Applies a delivery from the log.
 pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let number = |at: usize| args.get(at).and_then(parse_decimal).ok_or(CommandError::NotAnInteger);
-    let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((parse_id(args, at, 0)?, number(at + 1)?)));
+    let entries =
+        (HEADER_ARGUMENTS..args.len()).step_by(2).map(|at| Ok((parse_id(args, at, 0)?, number(at + 1)?)));
     let delivery = Delivery {
         key: args.at(1),
         group: args.at(2),

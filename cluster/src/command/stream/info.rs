@@ -21,12 +21,12 @@ const HELP: &[&str] = &[
 ];
 
 pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (sub, words) = (args.at(1), args.len());
+    let (sub, argc) = (args.at(1), args.len());
     match () {
-        () if args.is_keyword(1, "help") && words == 2 => reply.help(HELP),
-        () if args.is_keyword(1, "stream") && words >= 3 => stream(context, args, reply),
-        () if args.is_keyword(1, "groups") && words == 3 => groups(context, args, reply),
-        () if args.is_keyword(1, "consumers") && words == 4 => consumers(context, args, reply),
+        () if args.is_keyword(1, "help") && argc == 2 => reply.help(HELP),
+        () if args.is_keyword(1, "stream") && argc >= 3 => stream(context, args, reply),
+        () if args.is_keyword(1, "groups") && argc == 3 => groups(context, args, reply),
+        () if args.is_keyword(1, "consumers") && argc == 4 => consumers(context, args, reply),
         () if ["stream", "groups", "consumers", "help"].iter().any(|name| args.is_keyword(1, name)) => {
             Err(CommandError::Arity(format!("xinfo|{}", String::from_utf8_lossy(sub).to_lowercase())))
         }

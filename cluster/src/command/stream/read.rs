@@ -209,8 +209,8 @@ fn block_for_entries(
     timeout: Option<u64>,
 ) {
     let ids: Vec<String> = ids.iter().map(StreamId::to_string).collect();
-    let words: Vec<&[u8]> =
+    let argv: Vec<&[u8]> =
         args.from(0).take(query.first + query.streams).chain(ids.iter().map(String::as_bytes)).collect();
-    let again = OwnedRequest::from_words(words.into_iter());
+    let again = OwnedRequest::from_argv(argv.into_iter());
     context.block_on_keys(query.keys().map(|at| args.at(at)), timeout, Some(again));
 }

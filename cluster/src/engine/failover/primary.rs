@@ -237,7 +237,7 @@ impl Engine {
         }
         let since = *self.failover.shrink_wanted_since.get_or_insert(now);
         let has_replied = |voter: &&NodeId| {
-            self.topology.member(**voter).and_then(|it| it.contact.heard).is_some_and(|at| at > since)
+            self.topology.member(**voter).and_then(|it| it.contact.last_received).is_some_and(|at| at > since)
         };
         let is_confirmed =
             self.voters().iter().filter(has_replied).count() >= self.topology.voter_count() / 2;

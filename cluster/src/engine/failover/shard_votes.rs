@@ -62,15 +62,15 @@ impl Engine {
             return;
         }
         let shard = self.topology.shard_mut(heartbeat.shard);
-        let mut is_news = shard.observe_term(heartbeat.term);
+        let mut is_new = shard.observe_term(heartbeat.term);
         if let Some(&epoch) = shard.votes.get(&sender)
             && epoch <= heartbeat.current_epoch
             && epoch != heartbeat.candidate_epoch
         {
             shard.votes.remove(&sender);
-            is_news = true;
+            is_new = true;
         }
-        if is_news {
+        if is_new {
             self.mark_gossip_change();
         }
     }

@@ -47,7 +47,7 @@ impl Engine {
     /// Handles a member's shutdown announcement.
     pub(crate) fn handle_shutdown_notice(&mut self, sender: NodeId, now: MonotonicTime, rng: &mut Rng) {
         if let Some(member) = self.topology.member_mut(sender) {
-            member.contact.said_stopping = Some(now);
+            member.contact.announced_shutdown = Some(now);
         }
         if self.topology.me().primary == Some(sender)
             && self.failover.manual.is_none()
@@ -64,8 +64,9 @@ impl Engine {
     /// shutdown, it is assumed to have exited.
     pub(crate) fn fail_if_stopped(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
-        let has_said = member.contact.said_stopping.take().is_some_and(|at| now.since(at) < HANDOVER_MS);
-        if has_said && member.primary.is_some() {
+        let has_announced =
+            member.contact.announced_shutdown.take().is_some_and(|at| now.since(at) < HANDOVER_MS);
+        if has_announced && member.primary.is_some() {
             self.handle_fail_message(id, now);
         }
     }

@@ -100,9 +100,9 @@ impl Engine {
     /// its primary was lost.
     fn update_stale_candidate(&mut self, candidate: NodeId, request: &VoteRequest) {
         let recorded = self.topology.shard(request.shard).and_then(|shard| shard.recorded.clone());
-        let is_news =
+        let is_new =
             |recorded: &InSyncSet| request.in_sync.as_ref().is_none_or(|known| recorded.is_newer_than(known));
-        if let Some(recorded) = recorded.filter(is_news) {
+        if let Some(recorded) = recorded.filter(is_new) {
             self.send_to(candidate, Message::InSync(request.shard, recorded));
         }
     }

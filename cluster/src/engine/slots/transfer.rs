@@ -47,7 +47,7 @@ pub(crate) struct TransferState {
     refused: VecDeque<TransferId>,
     asked: MonotonicTime,
     /// The last slot update sent to the shard's replicas.
-    told: Option<ShardSlots>,
+    announced: Option<ShardSlots>,
 }
 
 #[cfg(feature = "sim")]
@@ -374,17 +374,17 @@ impl Engine {
     }
 
     /// Handles a slot and transfer update from this replica's primary.
-    pub fn handle_shard_slots(&mut self, primary: NodeId, told: ShardSlots) {
+    pub fn handle_shard_slots(&mut self, primary: NodeId, announced: ShardSlots) {
         if self.topology.me().primary != Some(primary) {
             return;
         }
         let Some(member) = self.topology.member_mut(primary) else { return };
-        member.config_epoch = member.config_epoch.max(told.config_epoch);
-        let outcome = self.topology.claim(primary, told.config_epoch, &told.slots);
+        member.config_epoch = member.config_epoch.max(announced.config_epoch);
+        let outcome = self.topology.claim(primary, announced.config_epoch, &announced.slots);
         self.notify_slots_lost(outcome.lost);
-        self.topology.transfers = told.transfers;
-        self.topology.primary_moves = told.moves;
-        self.topology.update_claimed_slots(primary, &told.slots);
+        self.topology.transfers = announced.transfers;
+        self.topology.primary_moves = announced.moves;
+        self.topology.update_claimed_slots(primary, &announced.slots);
         // This change is persisted before the replica acknowledges any later record.
         self.mark_changed();
     }
@@ -434,7 +434,7 @@ impl Engine {
             self.mark_gossip_change();
         }
         let now = self.shard_slots();
-        let told = std::mem::replace(&mut self.transfers.told, now);
-        told != self.transfers.told
+        let announced = std::mem::replace(&mut self.transfers.announced, now);
+        announced != self.transfers.announced
     }
 }

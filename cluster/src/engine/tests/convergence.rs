@@ -12,12 +12,12 @@ proptest! {
         nodes in 2_usize..8,
         loss in 0_u64..40,
         delay_ms_max in 0_u64..200,
-        trouble in prop::collection::vec((0_usize..8, 0_u8..3, 0_u64..2_000), 0..10),
+        disruption in prop::collection::vec((0_usize..8, 0_u8..3, 0_u64..2_000), 0..10),
     ) {
         let mut network = Network::with_cluster(nodes, seed);
         network.loss = loss;
         network.delay_ms_max = delay_ms_max;
-        for (node, kind, ms) in trouble {
+        for (node, kind, ms) in disruption {
             let node = node % nodes;
             match kind {
                 0 => network.restart(node),

@@ -159,10 +159,10 @@ fn gossip_does_not_restore_forgotten_node() {
 fn address_change_is_detected_from_heartbeats() {
     let mut network = Network::with_cluster(3, 10);
     let moved = network.id(1);
-    let mut told = heartbeat(Vec::new());
-    told.address.port = 7009;
-    told.run = network.engines[1].run_id();
-    network.dispatch(0, message_event(moved, Message::Ping(told)));
+    let mut reported = heartbeat(Vec::new());
+    reported.address.port = 7009;
+    reported.run = network.engines[1].run_id();
+    network.dispatch(0, message_event(moved, Message::Ping(reported)));
     let address = network.engines[0].topology().member(moved).unwrap().address.unwrap();
     assert_eq!((address.port, address.ip), (7009, Some([127, 0, 0, 9].into())));
 }
@@ -171,11 +171,11 @@ fn address_change_is_detected_from_heartbeats() {
 fn node_restarted_with_tls_is_not_treated_as_a_duplicate() {
     let mut network = Network::with_cluster(3, 11);
     let restarted = network.id(1);
-    let mut told = heartbeat(Vec::new());
+    let mut reported = heartbeat(Vec::new());
     // The bus port is the TLS port plus 10,000.
     let address = Address { ip: Some([127, 0, 0, 2].into()), port: 7000, tls_port: 7443, bus_port: 17443 };
-    told.address = address;
-    network.dispatch(0, message_event(restarted, Message::Ping(told)));
+    reported.address = address;
+    network.dispatch(0, message_event(restarted, Message::Ping(reported)));
     assert_eq!(network.engines[0].topology().member(restarted).unwrap().address, Some(address));
 }
 

@@ -51,8 +51,8 @@ pub fn run(
     let Some(member) = members.iter().find(|member| args.is_keyword(1, member.name)) else {
         return Err(CommandError::unknown_subcommand(family, args.at(1)));
     };
-    let words = usize::from(member.arity.unsigned_abs());
-    if args.len() < words || (member.arity >= 0 && args.len() > words) {
+    let argc = usize::from(member.arity.unsigned_abs());
+    if args.len() < argc || (member.arity >= 0 && args.len() > argc) {
         return Err(CommandError::Arity(format!("{family}|{}", member.name)));
     }
     (member.handler)(context, args, reply)

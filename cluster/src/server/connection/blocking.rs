@@ -302,7 +302,8 @@ impl Connection {
 
     /// Records a failed call for the blocked command.
     fn record_failed_call(&self, wait: &KeyWait) {
-        if let Some(found) = table::find(Args::new(&wait.client.request, &wait.client.words, &[]).at(0)) {
+        if let Some(found) = table::find(Args::new(&wait.client.request, &wait.client.arg_ranges, &[]).at(0))
+        {
             self.node.stats.record_failed_call(found.index);
         }
     }

@@ -59,13 +59,13 @@ impl RequestContext {
     }
 
     /// Runs a command at the consistency level given in the query.
-    pub(super) async fn run(&self, query: &QueryParams, words: &[&[u8]]) -> Result<Value> {
+    pub(super) async fn run(&self, query: &QueryParams, argv: &[&[u8]]) -> Result<Value> {
         let mut client = LocalClient::open(&self.node, self.peer, self.local, Some(&self.user))?;
         if let Some(name) = query.get("consistency") {
             let unknown = || HttpError::bad_request("The consistency must be one, quorum or all.");
             client.set_consistency(Consistency::parse(name).ok_or_else(unknown)?).await?;
         }
-        Ok(client.call(words).await?)
+        Ok(client.call(argv).await?)
     }
 }
 

@@ -71,16 +71,16 @@ pub(super) async fn get(exchange: &RequestContext, query: &QueryParams, key: &[u
 
 /// Sets a key. Like SET, clears any existing expiry.
 pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u8], value: &[u8]) -> Result {
-    let mut words = vec![b"SET", key, value];
+    let mut argv = vec![b"SET", key, value];
     match (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?) {
         (None, None) => {}
-        (Some(Tags::Any), None) => words.push(b"XX"),
-        (None, Some(Tags::Any)) => words.push(b"NX"),
+        (Some(Tags::Any), None) => argv.push(b"XX"),
+        (None, Some(Tags::Any)) => argv.push(b"NX"),
         (Some(Tags::Digests(digests)), None) => {
-            words.extend([b"IFDEQ", single_digest(&digests)?.ok_or_else(precondition_failed)?])
+            argv.extend([b"IFDEQ", single_digest(&digests)?.ok_or_else(precondition_failed)?])
         }
         (None, Some(Tags::Digests(digests))) => {
-            words.extend(single_digest(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
+            argv.extend(single_digest(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
         }
         (Some(_), Some(_)) => {
             return Err(HttpError::bad_request(
@@ -88,8 +88,8 @@ pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u
             ));
         }
     }
-    words.extend(query.get("ttl").into_iter().flat_map(|seconds| [b"EX", seconds]));
-    if exchange.run(query, &words).await?.is_null() {
+    argv.extend(query.get("ttl").into_iter().flat_map(|seconds| [b"EX", seconds]));
+    if exchange.run(query, &argv).await?.is_null() {
         return Err(precondition_failed());
     }
     Ok(with_etag(empty_response(StatusCode::NO_CONTENT), &value_digest(value)))
@@ -101,11 +101,11 @@ pub(super) async fn delete(exchange: &RequestContext, query: &QueryParams, key: 
         return Err(HttpError::bad_request("DELETE accepts If-Match, but not If-None-Match."));
     }
     let wanted = Tags::from_header(exchange, &IF_MATCH)?;
-    let mut words = vec![b"DELEX", key];
+    let mut argv = vec![b"DELEX", key];
     if let Some(Tags::Digests(digests)) = &wanted {
-        words.extend([b"IFDEQ", single_digest(digests)?.ok_or_else(precondition_failed)?]);
+        argv.extend([b"IFDEQ", single_digest(digests)?.ok_or_else(precondition_failed)?]);
     }
-    match exchange.run(query, &words).await?.as_int() {
+    match exchange.run(query, &argv).await?.as_int() {
         Some(1) => Ok(empty_response(StatusCode::NO_CONTENT)),
         _ if wanted.is_some() => Err(precondition_failed()),
         _ => Err(not_found()),

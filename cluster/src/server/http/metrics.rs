@@ -130,7 +130,7 @@ fn write_replication_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Re
     }
     if replication.is_replica() {
         let link = replication.link.lock().clone();
-        let silent_s = time::now_ms().saturating_sub(link.heard_ms.max(node.started_ms)) / 1_000;
+        let silent_s = time::now_ms().saturating_sub(link.last_received_ms.max(node.started_ms)) / 1_000;
         let follows = link.state == LinkState::Connected;
         out.gauge("primary_link_up", "1 if the replication link to the primary is up.", follows.into())?;
         return out.gauge(

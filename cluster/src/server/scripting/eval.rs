@@ -153,8 +153,8 @@ pub fn rewrite_as_eval(
         _ => return None,
     };
     let script = node.scripts.get(args.at(1), now_ms)?;
-    let words: Vec<_> = [name, &script.source].into_iter().chain(args.from(2)).collect();
-    Some(OwnedRequest::from_words(words.into_iter()))
+    let argv: Vec<_> = [name, &script.source].into_iter().chain(args.from(2)).collect();
+    Some(OwnedRequest::from_argv(argv.into_iter()))
 }
 
 /// Returns true if a request's script or function is read-only, because of either the command used or the

@@ -125,12 +125,12 @@ fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (mut with_code, mut pattern, mut words) = (false, None, args.from(2));
-    while let Some(word) = words.next() {
+    let (mut with_code, mut pattern, mut argv) = (false, None, args.from(2));
+    while let Some(word) = argv.next() {
         if !with_code && word.eq_ignore_ascii_case(b"withcode") {
             with_code = true;
         } else if pattern.is_none() && word.eq_ignore_ascii_case(b"libraryname") {
-            pattern = Some(words.next().ok_or_else(|| error("library name argument was not given".into()))?);
+            pattern = Some(argv.next().ok_or_else(|| error("library name argument was not given".into()))?);
         } else {
             return Err(error(format!("Unknown argument {}", String::from_utf8_lossy(word))));
         }

@@ -43,7 +43,7 @@ pub(super) struct ScriptHost<'h, 'c, 't> {
 
 impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
     fn call(&mut self, command: &ScriptCommand, protocol: Protocol, out: &mut Vec<u8>) {
-        let args = Args::new(&command.request, &command.words, &command.request);
+        let args = Args::new(&command.request, &command.arg_ranges, &command.request);
         let (node, mut reply) = (self.context.node, Reply::new(out, protocol));
         let found = table::find(args.at(0))
             .ok_or(CommandError::from_static("ERR Unknown Redis command called from script"));
@@ -74,7 +74,7 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
     }
 
     fn is_allowed(&mut self, command: &ScriptCommand) -> Option<bool> {
-        let args = Args::new(&command.request, &command.words, &command.request);
+        let args = Args::new(&command.request, &command.arg_ranges, &command.request);
         let (found, session) = (table::find(args.at(0))?, &self.context.session);
         let allows = |user| requirements::check(user, found, &args, session.database).is_ok();
         Some(
@@ -129,10 +129,10 @@ impl ScriptHost<'_, '_, '_> {
         if spec.name == "debug" && args.is_keyword(1, "protocol") {
             return self.context.node.scripts.may_debug.load(Ordering::Relaxed);
         }
-        let is_barred = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
+        let is_forbidden = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
             || spec.group == self.request.0.group
             || spec.has(flag::LOCKS) && self.running.holds_locks();
-        !is_barred && !metadata::has_flag(spec.name, args, "noscript")
+        !is_forbidden && !metadata::has_flag(spec.name, args, "noscript")
     }
 
     /// Returns a command's route, provided that the script can acquire the locks that the command needs.

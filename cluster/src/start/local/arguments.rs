@@ -35,12 +35,12 @@ impl LocalArgs {
     ///
     /// # Errors
     /// Returns a user-facing message if the arguments are invalid.
-    pub fn parse(words: impl Iterator<Item = String>) -> Result<LocalArgs, String> {
+    pub fn parse(arguments: impl Iterator<Item = String>) -> Result<LocalArgs, String> {
         let (mut nodes, mut port, mut dir) = (NODES_DEFAULT, PORT_DEFAULT, ".".to_owned());
         let mut common = Vec::new();
-        let mut words = words.peekable();
-        while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} requires a value"));
+        let mut arguments = arguments.peekable();
+        while let Some(word) = arguments.next() {
+            let mut value = || arguments.next().ok_or_else(|| format!("{word} requires a value"));
             let number =
                 |value: String| value.parse().map_err(|_| format!("{word} requires a number, not '{value}'"));
             match word.as_str() {
@@ -94,12 +94,12 @@ mod tests {
     #[test]
     fn nodes_share_settings_except_port_and_directory() {
         let arguments = parse_line("--nodes 2 --port 7100 --dir d --appendfsync always").unwrap();
-        let told: Vec<_> = arguments
+        let reported: Vec<_> = arguments
             .settings
             .iter()
             .map(|s| ["port", "dir", "appendfsync", "cluster-enabled"].map(|name| s.get(name).unwrap()))
             .collect();
-        assert_eq!(told, [["7100", "d/7100", "always", "yes"], ["7101", "d/7101", "always", "yes"]]);
+        assert_eq!(reported, [["7100", "d/7100", "always", "yes"], ["7101", "d/7101", "always", "yes"]]);
     }
 
     #[test]

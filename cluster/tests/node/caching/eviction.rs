@@ -104,8 +104,8 @@ fn lru_evicts_least_recently_used_keys() {
     let idle = |client: &mut RawClient, key: &str, seconds: u64| {
         rustidocs_runtime::testing::wait::until("the other keys have been idle", || {
             touch(client, "used", KEPT);
-            let said = client.cmd(&format!("OBJECT IDLETIME {key}"));
-            said.trim_start_matches(':').parse::<u64>().is_ok_and(|found| found >= seconds)
+            let reply = client.cmd(&format!("OBJECT IDLETIME {key}"));
+            reply.trim_start_matches(':').parse::<u64>().is_ok_and(|found| found >= seconds)
         });
     };
     idle(&mut client, "old0", 3);
@@ -236,8 +236,8 @@ fn deletes_are_allowed_when_out_of_memory() {
         assert!(client.cmd("SET k v").starts_with("-OOM"));
         let (begin, end) = if in_transaction { ("MULTI", "EXEC") } else { ("PING", "PING") };
         for line in [begin].into_iter().chain(deleting).chain([end]) {
-            let said = client.cmd(line);
-            assert!(!said.starts_with('-') && !said.contains("OOM"), "{line}: {said}");
+            let reply = client.cmd(line);
+            assert!(!reply.starts_with('-') && !reply.contains("OOM"), "{line}: {reply}");
         }
         assert_eq!(client.cmd("DBSIZE"), ":0");
     }

@@ -18,8 +18,8 @@ fn cluster_nodes_line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
     let nodes = cluster.node(at).connect().call(&["CLUSTER", "NODES"]);
     let nodes = nodes.as_str().expect("CLUSTER NODES");
     let line = nodes.lines().find(|line| line.starts_with(id)).expect("the node is listed");
-    let told = line.split(' ').enumerate().filter(|(place, _)| ![4, 5].contains(place));
-    told.map(|(_, word)| word.trim_start_matches("myself,").to_owned()).collect()
+    let reported = line.split(' ').enumerate().filter(|(place, _)| ![4, 5].contains(place));
+    reported.map(|(_, word)| word.trim_start_matches("myself,").to_owned()).collect()
 }
 
 fn log_contains(cluster: &Cluster, node: usize, what: &str) -> bool {

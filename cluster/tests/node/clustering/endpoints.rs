@@ -9,25 +9,25 @@ use crate::support::raw::{RawClient, RawFrame};
 /// All of a node's replies that contain addresses, with ports and node ids masked.
 fn address_replies(cluster: &Cluster) -> Vec<String> {
     let mut client = RawClient::connect(cluster.node(0).port(), true);
-    let mut told = vec![];
+    let mut reported = vec![];
     for preferred in ["ip", "hostname", "unknown-endpoint"] {
         assert_eq!(client.cmd(&format!("CONFIG SET cluster-preferred-endpoint-type {preferred}")), "+OK");
         let slots = client.call(&["CLUSTER", "SLOTS"]).items;
-        told.extend(slots.iter().map(|range| format!("{:?}", &range.items[2])));
+        reported.extend(slots.iter().map(|range| format!("{:?}", &range.items[2])));
         for mut shard in client.call(&["CLUSTER", "SHARDS"]).items {
             let mut node: RawFrame = shard.items.remove(3).items.remove(0);
             let offset = node.items.iter().position(|item| item.text == b"replication-offset").unwrap();
             node.items.drain(offset..offset + 2);
-            told.push(format!("{node:?}"));
+            reported.push(format!("{node:?}"));
         }
         // These keys belong to the second and third nodes.
-        told.push(client.cmd("GET c"));
-        told.push(client.cmd("GET foo"));
+        reported.push(client.cmd("GET c"));
+        reported.push(client.cmd("GET foo"));
     }
     let nodes = client.call(&["CLUSTER", "NODES"]).text;
     let nodes = String::from_utf8_lossy(&nodes).into_owned();
-    told.extend(nodes.lines().map(|line| line.split(' ').nth(1).unwrap().to_owned()));
-    for text in &mut told {
+    reported.extend(nodes.lines().map(|line| line.split(' ').nth(1).unwrap().to_owned()));
+    for text in &mut reported {
         // Replace ids first, because an id may contain a port's digits.
         for node in cluster.nodes() {
             let id = node.connect().call(&["CLUSTER", "MYID"]);
@@ -38,8 +38,8 @@ fn address_replies(cluster: &Cluster) -> Vec<String> {
             *text = text.replace(&node.port().to_string(), "PORT");
         }
     }
-    told.sort();
-    told
+    reported.sort();
+    reported
 }
 
 #[test]

@@ -102,10 +102,10 @@ fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
     process.resume();
     // The old primary may discover the new primary before reading these requests, in which case it rejects
     // them.
-    let told = [client.try_read(), reader.try_read()];
+    let reported = [client.try_read(), reader.try_read()];
     assert!(
-        told.iter().flatten().all(|told| told.kind == '-'),
-        "writes after resuming are not acknowledged: {told:?}"
+        reported.iter().flatten().all(|reported| reported.kind == '-'),
+        "writes after resuming are not acknowledged: {reported:?}"
     );
     wait::until("the old primary is a replica", || replication_field(cluster.node(1), "role:") == "slave");
     let mut old = raw_client(cluster.node(1));
@@ -146,8 +146,8 @@ fn increment_loop(port: u16, key: &str, level: AckLevel, done: &AtomicU64, stop:
             }
         }
         if matches!(level, AckLevel::Saved) {
-            let Some(said) = wire.try_read().and_then(|said| said.into_elements()) else { return };
-            if said[0].as_int() == Some(1) {
+            let Some(reply) = wire.try_read().and_then(|reply| reply.into_elements()) else { return };
+            if reply[0].as_int() == Some(1) {
                 done.store(answered, Ordering::Relaxed);
             }
         }
@@ -299,18 +299,18 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     let process = cluster.node(3).process().unwrap();
     for (level, held) in [("ONE", false), ("QUORUM", true)] {
         assert_eq!(client.cmd(&format!("CLIENT CONSISTENCY {level}")), "+OK");
-        for words in
+        for argv in
             [["SET", &key, level].as_slice(), &["GET", &key], &["LPUSH", &format!("list:{{{key}}}"), "x"]]
         {
             process.pause();
-            client.send(words);
+            client.send(argv);
             if held {
-                assert!(client.is_silent_for(Duration::from_millis(250)), "{level} {words:?}");
+                assert!(client.is_silent_for(Duration::from_millis(250)), "{level} {argv:?}");
             } else {
                 // If the reply were held back, it would only arrive after the replica had left the in-sync
                 // set.
                 wait::until("the reply arrives", || !client.is_silent_for(Duration::from_millis(250)));
-                assert_eq!(replication_field(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
+                assert_eq!(replication_field(cluster.node(0), "in_sync_copies:"), "2", "{level} {argv:?}");
             }
             process.resume();
             let reply = client.read();
@@ -391,20 +391,20 @@ fn quorum_write_takes_one_round_trip_to_replica() {
     });
     cluster.node_mut(3).kill();
     cluster.node_mut(3).start();
-    let said = || [&counts[0], &counts[1]].map(|count| count.load(Ordering::Relaxed));
+    let reply = || [&counts[0], &counts[1]].map(|count| count.load(Ordering::Relaxed));
     let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     wait::until("the replica is connected and in sync", || {
-        said()[0] > 0 && replication_field(cluster.node(0), "in_sync_copies:") == "2"
+        reply()[0] > 0 && replication_field(cluster.node(0), "in_sync_copies:") == "2"
     });
     assert_eq!(client.cmd(&format!("SET {key} warm")), "+OK");
-    let (before, mut slow) = (said(), 0);
+    let (before, mut slow) = (reply(), 0);
     for number in 0..WRITES {
         let start = Instant::now();
         assert_eq!(client.cmd(&format!("SET {key} {number}")), "+OK");
         slow += u64::from(start.elapsed() >= Duration::from_millis(5));
     }
-    let after = said();
+    let after = reply();
     let [from_replica, from_primary] = [after[0] - before[0], after[1] - before[1]];
     println!("{WRITES} writes: {from_primary} times from the primary, {from_replica} times from its replica");
     // Heartbeats add a few messages, as does the replica's 5 ms ack timer on a busy machine.
@@ -421,8 +421,7 @@ fn consistency_level_all_waits_for_out_of_sync_replicas() {
     let in_sync = |copies: &str| replication_field(cluster.node(0), "in_sync_copies:") == copies;
     wait::until("all three are in sync", || in_sync("3"));
     let key = key_in_shard(&cluster, 0);
-    let text =
-        |node: &TestNode, words: &[&str]| String::from_utf8(raw_client(node).call(words).text).unwrap();
+    let text = |node: &TestNode, argv: &[&str]| String::from_utf8(raw_client(node).call(argv).text).unwrap();
     let id = text(cluster.node(0), &["CLUSTER", "MYID"]);
     let follows = |node: &&TestNode| {
         let nodes = text(node, &["CLUSTER", "NODES"]);

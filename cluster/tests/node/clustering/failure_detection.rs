@@ -4,8 +4,8 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
-fn reply_text(cluster: &Cluster, node: usize, words: &[&str]) -> String {
-    let answer = cluster.node(node).connect().call(words);
+fn reply_text(cluster: &Cluster, node: usize, argv: &[&str]) -> String {
+    let answer = cluster.node(node).connect().call(argv);
     answer.as_error().map(|e| e.as_str().to_owned()).unwrap_or_default()
 }
 

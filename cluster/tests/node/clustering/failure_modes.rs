@@ -252,7 +252,7 @@ fn takeover_promotes_replica_without_majority() {
 
 #[test]
 fn reconnected_replica_catches_up_without_full_sync() {
-    const AWAY: Duration = Duration::from_secs(5);
+    const DOWNTIME: Duration = Duration::from_secs(5);
     const BETWEEN_WRITES: Duration = Duration::from_millis(1);
     let mut cluster = cluster();
     let tag = tag(&cluster);
@@ -273,7 +273,7 @@ fn reconnected_replica_catches_up_without_full_sync() {
         });
         cluster.node_mut(3).kill();
         let before = written.load(Ordering::Relaxed);
-        thread::sleep(AWAY);
+        thread::sleep(DOWNTIME);
         let missed = written.load(Ordering::Relaxed) - before;
         cluster.node_mut(3).start();
         wait_in_sync(cluster.node(0));
@@ -378,8 +378,8 @@ fn quorum_writes_survive_failover_to_a_stalled_replica() {
     let mut client = raw_client(cluster.node(3));
     let mut there = 0;
     wait::until("the node serves reads", || {
-        let said = client.cmd(&format!("GET {{{tag}}}"));
-        said.strip_prefix('$').and_then(|text| text.parse().ok()).is_some_and(|value: i64| {
+        let response = client.cmd(&format!("GET {{{tag}}}"));
+        response.strip_prefix('$').and_then(|text| text.parse().ok()).is_some_and(|value: i64| {
             there = value;
             true
         })

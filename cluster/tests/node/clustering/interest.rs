@@ -34,8 +34,8 @@ fn publish_count(node: &TestNode, way: &str) -> u64 {
 }
 
 fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
-    let words = wire.read().into_elements().expect("an array");
-    words.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
+    let argv = wire.read().into_elements().expect("an array");
+    argv.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
 }
 
 #[test]

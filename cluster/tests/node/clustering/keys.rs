@@ -54,8 +54,8 @@ fn keys_are_scanned_counted_and_flushed_by_slot() {
         ("CLUSTER SLOT-STATS SLOTSRANGE 3300 3300", "*[*[:3300, *[$key-count, :0]]]"),
         ("WAITAOF 1 1 0", "*[:1, :1]"),
     ] {
-        let said = client.cmd(line);
-        assert!(said.starts_with(due), "{line}: {said}");
+        let reply = client.cmd(line);
+        assert!(reply.starts_with(due), "{line}: {reply}");
     }
     assert_eq!(scan(&cluster, "0", "").len(), 300);
     let left = client.cmd("DBSIZE");

@@ -12,8 +12,8 @@ fn three_nodes() -> Cluster {
 
 /// The elements of a message or confirmation.
 fn to_strings(value: Value) -> Vec<String> {
-    let words = value.into_elements().expect("an array or push");
-    words.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
+    let argv = value.into_elements().expect("an array or push");
+    argv.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
 }
 
 fn next_message(wire: &mut BlockingConnection) -> Vec<String> {
@@ -166,10 +166,10 @@ fn message_published_in_transaction_arrives_after_its_writes() {
     listener.call(&["SSUBSCRIBE", "doc:{notes}"]);
     let (mut writer, mut reader) = (cluster.node(owner).connect(), cluster.node(owner).connect());
     for number in 0..200 {
-        for words in
+        for argv in
             [&["MULTI"][..], &["SPUBLISH", "doc:{notes}", "m"], &["RPUSH", "doc:{notes}:log", "u"], &["EXEC"]]
         {
-            writer.send(words);
+            writer.send(argv);
         }
         assert_eq!(next_message(&mut listener)[2], "m");
         assert_eq!(reader.call(&["LLEN", "doc:{notes}:log"]).as_int(), Some(number + 1));

@@ -32,7 +32,7 @@ fn transaction_cannot_mix_cluster_and_key_commands() {
     let mut wire = cluster.node(cluster.owner_of("foo")).connect();
     let mut run = |requests: &[&[&str]]| {
         assert!(wire.call(&["MULTI"]).is_ok());
-        requests.iter().for_each(|words| assert_eq!(wire.call(words).as_str(), Some("QUEUED")));
+        requests.iter().for_each(|argv| assert_eq!(wire.call(argv).as_str(), Some("QUEUED")));
         let done = wire.call(&["EXEC"]);
         done.elements().map_or(done.to_string(), |done| format!("{done:?}"))
     };
@@ -57,24 +57,24 @@ fn single_node_requires_full_slot_coverage() {
     let node =
         rustidocs_runtime::testing::node::TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
     let mut wire = node.connect();
-    let mut said =
-        |words: &[&str]| wire.call(words).as_error().map(|e| e.as_str().to_owned()).unwrap_or_default();
-    assert_eq!(said(&["GET", "foo"]), "CLUSTERDOWN Hash slot not served");
-    assert_eq!(said(&["CLUSTER", "ADDSLOTS", "12182"]), "");
-    assert_eq!(said(&["GET", "foo"]), "CLUSTERDOWN The cluster is down");
-    assert_eq!(said(&["CLUSTER", "ADDSLOTS", "1", "1"]), "ERR Slot 1 specified multiple times");
-    assert_eq!(said(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), "ERR Slot 12182 is already busy");
-    assert_eq!(said(&["CLUSTER", "ADDSLOTSRANGE", "0", "12181", "12183", "16383"]), "");
-    assert_eq!(said(&["GET", "foo"]), "");
-    assert_eq!(said(&["CLUSTER", "DELSLOTS", "12182"]), "");
-    assert_eq!(said(&["GET", "foo"]), "CLUSTERDOWN Hash slot not served");
+    let mut reply =
+        |argv: &[&str]| wire.call(argv).as_error().map(|e| e.as_str().to_owned()).unwrap_or_default();
+    assert_eq!(reply(&["GET", "foo"]), "CLUSTERDOWN Hash slot not served");
+    assert_eq!(reply(&["CLUSTER", "ADDSLOTS", "12182"]), "");
+    assert_eq!(reply(&["GET", "foo"]), "CLUSTERDOWN The cluster is down");
+    assert_eq!(reply(&["CLUSTER", "ADDSLOTS", "1", "1"]), "ERR Slot 1 specified multiple times");
+    assert_eq!(reply(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), "ERR Slot 12182 is already busy");
+    assert_eq!(reply(&["CLUSTER", "ADDSLOTSRANGE", "0", "12181", "12183", "16383"]), "");
+    assert_eq!(reply(&["GET", "foo"]), "");
+    assert_eq!(reply(&["CLUSTER", "DELSLOTS", "12182"]), "");
+    assert_eq!(reply(&["GET", "foo"]), "CLUSTERDOWN Hash slot not served");
 }
 
 #[test]
 fn cluster_command_errors_match_redis() {
     let cluster = three_nodes();
     let mut wire = cluster.node(0).connect();
-    for (words, said) in [
+    for (argv, reply) in [
         ("CLUSTER FOO", "ERR unknown subcommand 'FOO'. Try CLUSTER HELP."),
         ("CLUSTER ADDSLOTS", "ERR wrong number of arguments for 'cluster|addslots' command"),
         ("CLUSTER ADDSLOTS 16384", "ERR Invalid or out of range slot"),
@@ -91,7 +91,7 @@ fn cluster_command_errors_match_redis() {
         ("CLUSTER RESET foo", "ERR syntax error"),
         ("CLUSTER REPLICAS abc", "ERR Unknown node abc"),
     ] {
-        let answer = wire.call(&words.split(' ').collect::<Vec<_>>());
-        assert_eq!(answer.as_error().map(|e| e.as_str().to_owned()).as_deref(), Some(said), "{words}");
+        let answer = wire.call(&argv.split(' ').collect::<Vec<_>>());
+        assert_eq!(answer.as_error().map(|e| e.as_str().to_owned()).as_deref(), Some(reply), "{argv}");
     }
 }

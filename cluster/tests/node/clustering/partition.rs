@@ -105,14 +105,14 @@ fn isolated_primary_stops_serving_while_majority_stays_available() {
         // A QUORUM read from the old primary does not return a stale value.
         assert_eq!(quorum_client(new).cmd(&format!("SET {read} new")), "+OK");
         reader.send(&["GET", &read]);
-        let told = if reader.is_silent_for(SILENCE) { None } else { reader.try_read() };
-        assert!(told.as_ref().is_none_or(|told| told.kind == '-'), "{told:?}");
+        let reported = if reader.is_silent_for(SILENCE) { None } else { reader.try_read() };
+        assert!(reported.as_ref().is_none_or(|reported| reported.kind == '-'), "{reported:?}");
         wait::until("the minority reports the cluster as down", || {
             let info = raw_client(old).call(&["CLUSTER", "INFO"]).text;
             String::from_utf8_lossy(&info).contains("cluster_state:fail")
         });
-        let said = raw_client(old).cmd(&format!("SET {{{}}}:x y", tag()));
-        assert!(said.starts_with("-CLUSTERDOWN"), "{said}");
+        let reply = raw_client(old).cmd(&format!("SET {{{}}}:x y", tag()));
+        assert!(reply.starts_with("-CLUSTERDOWN"), "{reply}");
         spread.machines.reconnect(0);
         check_after_partition(&spread, 3, 0, &answered);
     });

@@ -41,8 +41,8 @@ fn primaries() -> Cluster {
 
 /// Runs each line of a script and returns the replies. `{t}` is replaced with `tag`.
 fn run_script(client: &mut RawClient, tag: &str, script: &[&str]) -> Vec<RawFrame> {
-    let words = |line: &&str| line.replace("{t}", &format!("{{{tag}}}"));
-    script.iter().map(|line| client.call(&words(line).split(' ').collect::<Vec<_>>())).collect()
+    let argv = |line: &&str| line.replace("{t}", &format!("{{{tag}}}"));
+    script.iter().map(|line| client.call(&argv(line).split(' ').collect::<Vec<_>>())).collect()
 }
 
 #[test]

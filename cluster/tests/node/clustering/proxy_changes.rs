@@ -25,9 +25,9 @@ impl Model {
         self.0.get(key).map_or("$null".to_owned(), |value| format!("${value}"))
     }
 
-    fn reply(&mut self, words: &[String]) -> String {
-        let keys = &words[1..];
-        match &*words[0] {
+    fn reply(&mut self, argv: &[String]) -> String {
+        let keys = &argv[1..];
+        match &*argv[0] {
             "GET" => self.get(&keys[0]),
             "MGET" => {
                 let values: Vec<String> = keys.iter().map(|key| self.get(key)).collect();
@@ -58,22 +58,22 @@ fn command(rng: &mut Rng, tags: &[String]) -> Vec<String> {
     };
     let value = |rng: &mut Rng| rng.below(1_000).to_string();
     let count = 1 + rng.below(5);
-    let mut words = Vec::new();
+    let mut argv = Vec::new();
     match rng.below(7) {
-        0 => words.extend(["GET".to_owned(), key(rng)]),
-        1 => words.extend(["SET".to_owned(), key(rng), value(rng)]),
-        2 => words.extend(["INCR".to_owned(), key(rng)]),
+        0 => argv.extend(["GET".to_owned(), key(rng)]),
+        1 => argv.extend(["SET".to_owned(), key(rng), value(rng)]),
+        2 => argv.extend(["INCR".to_owned(), key(rng)]),
         3 => {
-            words.push("MSET".to_owned());
-            (0..count).for_each(|_| words.extend([key(rng), value(rng)]));
+            argv.push("MSET".to_owned());
+            (0..count).for_each(|_| argv.extend([key(rng), value(rng)]));
         }
         name => {
-            words.push(["MGET", "DEL", "EXISTS"][name as usize - 4].to_owned());
+            argv.push(["MGET", "DEL", "EXISTS"][name as usize - 4].to_owned());
             // As on a real node, DEL in the model counts each key only once.
-            (0..count).for_each(|_| words.push(key(rng)));
+            (0..count).for_each(|_| argv.push(key(rng)));
         }
     }
-    words
+    argv
 }
 
 /// Sends a pipeline of random commands through a random node. Every reply must match the model.
@@ -81,9 +81,9 @@ fn pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], model: &m
     let client = rng.below(clients.len() as u64) as usize;
     let client = &mut clients[client];
     let commands: Vec<Vec<String>> = (0..1 + rng.below(60)).map(|_| command(rng, tags)).collect();
-    for (place, (words, reply)) in commands.iter().zip(client.call_all(&commands)).enumerate() {
-        let expected = model.reply(words);
-        assert_eq!(format!("{reply:?}"), expected, "{words:?}, at pipeline position {place}");
+    for (place, (argv, reply)) in commands.iter().zip(client.call_all(&commands)).enumerate() {
+        let expected = model.reply(argv);
+        assert_eq!(format!("{reply:?}"), expected, "{argv:?}, at pipeline position {place}");
     }
 }
 
@@ -177,20 +177,20 @@ fn isolated_pipeline(
     let node = rng.below(clients.len() as u64) as usize;
     let commands: Vec<Vec<String>> = (0..1 + rng.below(20))
         .map(|_| {
-            let mut words = command(rng, tags);
-            let step = if words[0] == "MSET" { 2 } else { 1 };
-            let last = if words[0] == "SET" { 2 } else { words.len() };
-            words[1..last].iter_mut().step_by(step).for_each(|key| *key += &format!(":{client}"));
-            words
+            let mut argv = command(rng, tags);
+            let step = if argv[0] == "MSET" { 2 } else { 1 };
+            let last = if argv[0] == "SET" { 2 } else { argv.len() };
+            argv[1..last].iter_mut().step_by(step).for_each(|key| *key += &format!(":{client}"));
+            argv
         })
         .collect();
-    commands.iter().for_each(|words| clients[node].send(words));
-    for words in &commands {
-        let expected = model.reply(words);
+    commands.iter().for_each(|argv| clients[node].send(argv));
+    for argv in &commands {
+        let expected = model.reply(argv);
         assert_eq!(
             format!("{:?}", clients[node].read()),
             expected,
-            "client {client}: {words:?} of {commands:?}"
+            "client {client}: {argv:?} of {commands:?}"
         );
     }
 }

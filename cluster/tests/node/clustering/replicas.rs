@@ -115,9 +115,9 @@ fn replicating_from_invalid_primary_is_rejected() {
     let cluster = Cluster::start_rustidocs(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
     let unknown = "0".repeat(40);
-    let refused = |node: usize, words: &[&str]| {
+    let refused = |node: usize, argv: &[&str]| {
         let before = raw_client(cluster.node(node)).cmd("ROLE");
-        let answer = format!("{:?}", raw_client(cluster.node(node)).call(words));
+        let answer = format!("{:?}", raw_client(cluster.node(node)).call(argv));
         let role = |role: &str| role.split(',').take(3).collect::<Vec<_>>().join(",");
         assert_eq!(role(&raw_client(cluster.node(node)).cmd("ROLE")), role(&before));
         answer

@@ -37,14 +37,14 @@ fn cluster_replies_match_redis_format() {
     let ours = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     for resp3 in [false, true] {
         let mut raws = [&theirs, &ours].map(|cluster| RawClient::connect(cluster.node(0).port(), resp3));
-        let mut ask = |words: &[&str]| raws.each_mut().map(|raw| raw.call(words));
+        let mut ask = |argv: &[&str]| raws.each_mut().map(|raw| raw.call(argv));
         for asked in ["SHARDS", "SLOTS", "LINKS", "MYID", "INFO", "NODES", "COUNT-FAILURE-REPORTS"] {
-            let mut words = vec!["CLUSTER", asked];
+            let mut argv = vec!["CLUSTER", asked];
             let id = "0".repeat(40);
             if asked == "COUNT-FAILURE-REPORTS" {
-                words.push(&id);
+                argv.push(&id);
             }
-            let [redis, own] = ask(&words);
+            let [redis, own] = ask(&argv);
             assert_eq!(shape(&own), shape(&redis), "{asked}, RESP3 {resp3}: {own:?}\nredis: {redis:?}");
         }
         let [redis, own] = ask(&["CLUSTER", "INFO"]).map(|frame| names(&frame));

@@ -43,9 +43,9 @@ fn failover_over_tls_preserves_committed_writes() {
     // Pub/sub messages are also delivered between nodes.
     let mut reader = cluster.node(1).connect();
     reader.call(&["SUBSCRIBE", "news"]);
-    let news = vec![b'x'; 1_000_000];
-    cluster.node(2).connect().call(&[&b"PUBLISH"[..], b"news", &news]);
-    assert_eq!(reader.read().elements().unwrap()[2].as_bytes(), Some(&news[..]));
+    let payload = vec![b'x'; 1_000_000];
+    cluster.node(2).connect().call(&[&b"PUBLISH"[..], b"news", &payload]);
+    assert_eq!(reader.read().elements().unwrap()[2].as_bytes(), Some(&payload[..]));
 
     cluster.node_mut(0).kill();
     let set =

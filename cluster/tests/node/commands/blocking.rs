@@ -6,10 +6,10 @@ use rustidocs_runtime::testing::wait;
 use std::time::{Duration, Instant};
 
 /// Sends a blocking command from a new client, and returns the client once the server has blocked it.
-fn blocked_client(server: &TestServer, words: &[&str]) -> RawClient {
+fn blocked_client(server: &TestServer, argv: &[&str]) -> RawClient {
     let blocked = blocked_count(server);
     let mut client = server.connect();
-    client.send(words);
+    client.send(argv);
     wait::until("the client is blocked", || self::blocked_count(server) == blocked + 1);
     client
 }
@@ -128,8 +128,8 @@ fn blocking_commands_do_not_block_inside_exec() {
     let reply = client.call(&["EXEC"]);
     assert_eq!(format!("{reply:?}"), "*[*null[], *null[]]");
     let mut waiting = blocked_client(&server, &["BLPOP", "k", "0"]);
-    for words in [&["MULTI"][..], &["RPUSH", "k", "a"], &["RPUSH", "k", "b"], &["LPUSH", "k", "c"]] {
-        client.call(words);
+    for argv in [&["MULTI"][..], &["RPUSH", "k", "a"], &["RPUSH", "k", "b"], &["LPUSH", "k", "c"]] {
+        client.call(argv);
     }
     assert_eq!(client.call(&["EXEC"]).items.len(), 3);
     assert_eq!(read_strings(&mut waiting), ["k", "c"]);

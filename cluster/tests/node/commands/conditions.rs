@@ -66,8 +66,11 @@ fn check(client: &mut RawClient, who: &str) {
         };
         if same.contains(who) {
             client.call_all(&[&["FLUSHALL"][..], &["SET", "k", "a"], &["RPUSH", "l", "a"]]);
-            let said = client.cmd(request);
-            assert!(said == reply || reply.starts_with('-') && said.starts_with(reply), "{request}: {said}");
+            let response = client.cmd(request);
+            assert!(
+                response == reply || reply.starts_with('-') && response.starts_with(reply),
+                "{request}: {response}"
+            );
             assert_eq!(client.cmd("MGET k no"), format!("*[{after}]"), "{request}");
         }
     }

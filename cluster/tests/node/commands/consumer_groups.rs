@@ -72,13 +72,13 @@ fn compare_random_commands(valkey: bool) {
         for client in &mut clients {
             client.call_all(&[&["FLUSHALL"][..], &["RPUSH", "list", "a"]]);
         }
-        for words in std::iter::repeat_with(|| generator.command()).take(400) {
-            let delivers = [&b"xreadgroup"[..], b"xclaim", b"xautoclaim"].contains(&&*words[0]);
+        for argv in std::iter::repeat_with(|| generator.command()).take(400) {
+            let delivers = [&b"xreadgroup"[..], b"xclaim", b"xautoclaim"].contains(&&*argv[0]);
             let [ours, theirs] = clients.each_mut().map(|client| {
                 for key in STREAMS.iter().filter(|_| delivers && !valkey) {
-                    client.call(&[b"XGROUP", &b"CREATECONSUMER"[..], key.as_bytes(), &words[2], &words[3]]);
+                    client.call(&[b"XGROUP", &b"CREATECONSUMER"[..], key.as_bytes(), &argv[2], &argv[3]]);
                 }
-                let mut reply = without_fields(client.call(&words), &left_out);
+                let mut reply = without_fields(client.call(&argv), &left_out);
                 clear_times(&mut reply);
                 if reply.kind == '-' && (valkey || reply.text.starts_with(b"ERR Unbalanced")) {
                     // The wording differs between versions.
@@ -87,9 +87,9 @@ fn compare_random_commands(valkey: bool) {
                 reply
             });
             if ours != theirs {
-                let line = words.join(&b' ').escape_ascii().to_string();
+                let line = argv.join(&b' ').escape_ascii().to_string();
                 differences
-                    .entry(words[0].clone())
+                    .entry(argv[0].clone())
                     .or_insert(format!("{line}\n ours  {ours:?}\n other {theirs:?}"));
                 break;
             }
@@ -209,11 +209,10 @@ fn foreign_aof_import_preserves_consumer_groups() {
                 fs::read_to_string(format!("{files}/appendonlydir/{}", line.split(' ').nth(1).unwrap()));
             // Redis 8 adds a no-op option to XADD and XTRIM. No argument contains a line break.
             for request in file.unwrap().split("\r\n*") {
-                let words: Vec<_> =
-                    request.lines().skip(2).step_by(2).filter(|it| *it != "KEEPREF").collect();
-                if !words.is_empty() {
-                    let reply = ours.call(&words);
-                    assert_ne!(reply.kind, '-', "{words:?}: {reply:?}");
+                let argv: Vec<_> = request.lines().skip(2).step_by(2).filter(|it| *it != "KEEPREF").collect();
+                if !argv.is_empty() {
+                    let reply = ours.call(&argv);
+                    assert_ne!(reply.kind, '-', "{argv:?}: {reply:?}");
                 }
             }
         }
@@ -318,8 +317,8 @@ fn blocked_consumer_is_notified_of_deleted_stream_or_group() {
         setup.split('|').for_each(|line| drop(client.cmd(line)));
         let mut consumer = blocked_client(&server.node, 1, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
         client.cmd(line);
-        let said = format!("{:?}", consumer.read());
-        assert!(said.starts_with(reply), "{line}: {said}");
+        let response = format!("{:?}", consumer.read());
+        assert!(response.starts_with(reply), "{line}: {response}");
     }
 }
 

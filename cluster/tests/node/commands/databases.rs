@@ -20,8 +20,8 @@ use crate::support::server::TestServer;
 pub(crate) fn check(client: &mut RawClient, script: &str) {
     for line in script.lines() {
         let (request, reply) = line.trim().split_once(" → ").unwrap();
-        let said = client.cmd(request);
-        assert!(said.starts_with(reply), "{request}: {said}");
+        let response = client.cmd(request);
+        assert!(response.starts_with(reply), "{request}: {response}");
     }
 }
 
@@ -167,7 +167,7 @@ fn databases_replicate_and_survive_restart() {
         for generator in &mut generators {
             let commands = std::iter::repeat_with(|| generator.command()).take(100);
             client.call_all(
-                &commands.filter(|words| !words[0].eq_ignore_ascii_case(b"flushall")).collect::<Vec<_>>(),
+                &commands.filter(|argv| !argv[0].eq_ignore_ascii_case(b"flushall")).collect::<Vec<_>>(),
             );
         }
         let between = ["SWAPDB 0 2", "MOVE k 3", "COPY k other DB 3 REPLACE", "FLUSHDB", "COPY k k DB 3"];

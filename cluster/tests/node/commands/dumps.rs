@@ -84,9 +84,9 @@ fn restore_sets_ttl_and_does_not_overwrite() {
     client.cmd("SET key value");
     let dump = client.call(&["DUMP", "key"]).text;
     assert_eq!(client.cmd("DUMP nobody"), "$null");
-    let mut restore = |key: &str, time: &str, words: &[&str]| {
+    let mut restore = |key: &str, time: &str, argv: &[&str]| {
         let mut all = vec![b"RESTORE".as_slice(), key.as_bytes(), time.as_bytes(), &dump];
-        all.extend(words.iter().map(|word| word.as_bytes()));
+        all.extend(argv.iter().map(|word| word.as_bytes()));
         format!("{:?}", client.call(&all))
     };
     assert_eq!(restore("key", "0", &[]), "-BUSYKEY Target key name already exists.");

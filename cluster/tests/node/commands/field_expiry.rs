@@ -80,8 +80,11 @@ fn check(client: &mut RawClient, who: &str) {
             panic!("{row}")
         };
         if same.contains(who) {
-            let said = send_all(client, &format!("{BEFORE}; {requests}"));
-            assert!(said == reply || reply.starts_with('-') && said.starts_with(reply), "{requests}: {said}");
+            let response = send_all(client, &format!("{BEFORE}; {requests}"));
+            assert!(
+                response == reply || reply.starts_with('-') && response.starts_with(reply),
+                "{requests}: {response}"
+            );
         }
     }
 }
@@ -89,11 +92,11 @@ fn check(client: &mut RawClient, who: &str) {
 /// The contents of all keys, with each field's expiry.
 fn contents_with_expiry(client: &mut RawClient) -> BTreeMap<Vec<u8>, Vec<RawFrame>> {
     let mut all = contents(client);
-    for (key, told) in all.iter_mut().filter(|(_, told)| told[0].text == b"hash") {
-        let names: Vec<_> = told[2].items.iter().step_by(2).map(|name| name.text.clone()).collect();
+    for (key, reported) in all.iter_mut().filter(|(_, reported)| reported[0].text == b"hash") {
+        let names: Vec<_> = reported[2].items.iter().step_by(2).map(|name| name.text.clone()).collect();
         let head =
             [b"HPEXPIRETIME".to_vec(), key.clone(), b"FIELDS".to_vec(), names.len().to_string().into()];
-        told.push(client.call(&[&head[..], &names].concat()));
+        reported.push(client.call(&[&head[..], &names].concat()));
     }
     all
 }
@@ -141,15 +144,15 @@ fn compat_golden_file_is_up_to_date() {
     let (mut generator, mut differences) = (Generator::new(seed, valkey::TEMPLATES), BTreeMap::new());
     for number in 0..6_000 {
         // Valkey and Redis 7.0 return different errors for some mangled commands.
-        let words = generator.well_formed_command();
+        let argv = generator.well_formed_command();
         let [ours, theirs] = sides.each_mut().map(|(client, listener)| {
-            let reply = client.call(&words);
+            let reply = client.call(&argv);
             (reply, events(client, listener), (number % 200 == 0).then(|| contents_with_expiry(client)))
         });
         if ours != theirs {
-            let line = words.join(&b' ').escape_ascii().to_string();
+            let line = argv.join(&b' ').escape_ascii().to_string();
             let [ours, theirs] = [ours, theirs].map(|side| format!("{side:?}"));
-            differences.entry(words[0].clone()).or_insert(format!("{line:.200}\n{ours:.300}\n{theirs:.300}"));
+            differences.entry(argv[0].clone()).or_insert(format!("{line:.200}\n{ours:.300}\n{theirs:.300}"));
             sides.iter_mut().for_each(|(client, _)| drop(client.cmd("FLUSHALL")));
         }
     }
@@ -177,9 +180,9 @@ fn fields_expire_regardless_of_how_ttl_was_set() {
     wait::until("the fields are reclaimed", || server.info_number("stats", "expired_fields") == 3_009);
     assert_eq!(client.cmd("DBSIZE"), ":2");
     assert_eq!(client.cmd("HMGET stays a b c d e"), "*[$1, $9, $3, $null, $null]");
-    let mut heard = events(&mut client, &mut listener);
-    heard.retain(|event| event.starts_with("one "));
-    assert_eq!(heard, ["one new", "one hset", "one hexpire", "one hexpired", "one del"]);
+    let mut received = events(&mut client, &mut listener);
+    received.retain(|event| event.starts_with("one "));
+    assert_eq!(received, ["one new", "one hset", "one hexpire", "one hexpired", "one del"]);
 }
 
 /// Checks that the hash `h` contains only the field named `stays`, and that the key named `gone` does not
@@ -271,11 +274,11 @@ fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
     let [mut from, mut to] = [0, 1].map(|index| RawClient::connect(cluster.node(index).port(), false));
     let [from_id, to_id] = [0, 1].map(|index| id(&mut cluster.node(index).connect()));
     let (tag, slot) = tag_with_slot_below(5_000);
-    let told = format!("HPEXPIRETIME {tag} FIELDS 2 a b");
+    let reported = format!("HPEXPIRETIME {tag} FIELDS 2 a b");
     send_all(&mut from, &format!("HSET {tag} a 1; HSETEX {tag} PXAT 4000000000400 FIELDS 1 b 2"));
     from.cmd(&format!("HSETEX {{{tag}}}soon PX 300 FIELDS 1 a 1"));
     assert_eq!(from.cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to_id}")), "+OK");
-    wait::until("the slot has moved", || to.cmd(&told) == "*[:-1, :4000000000400]");
+    wait::until("the slot has moved", || to.cmd(&reported) == "*[:-1, :4000000000400]");
     wait::until("expired data is removed on the target", || to.cmd("DBSIZE") == ":1");
     wait::until("the import is accepted", || {
         from.cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {to_id}")) == "+OK"
@@ -284,5 +287,5 @@ fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
         to.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {from_id}")) == "+OK"
     });
     assert_eq!(to.cmd(&format!("MIGRATE 127.0.0.1 {} {tag} 0 10000", cluster.node(0).port())), "+OK");
-    assert_eq!(send_all(&mut from, &format!("ASKING; {told}")), "*[:-1, :4000000000400]");
+    assert_eq!(send_all(&mut from, &format!("ASKING; {reported}")), "*[:-1, :4000000000400]");
 }

@@ -27,18 +27,18 @@ redis.register_function('add', function(keys, args) return redis.call('incrby', 
 redis.register_function{function_name='read', flags={'no-writes'},
   callback=function(keys) return redis.call('get', keys[1]) end}";
 
-/// Runs a script and returns its reply. `words` contains the key count, followed by the keys and the
+/// Runs a script and returns its reply. `argv` contains the key count, followed by the keys and the
 /// arguments.
-pub(super) fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
-    format!("{:?}", client.call(&["EVAL", script].into_iter().chain(words.split(' ')).collect::<Vec<_>>()))
+pub(super) fn eval(client: &mut RawClient, script: &str, argv: &str) -> String {
+    format!("{:?}", client.call(&["EVAL", script].into_iter().chain(argv.split(' ')).collect::<Vec<_>>()))
 }
 
 /// Runs a script and returns its reply. The arguments are the commands, each preceded by its length.
 pub(super) fn eval_commands(client: &mut RawClient, script: &str, commands: &[Vec<Vec<u8>>]) -> String {
     let mut request = vec![b"EVAL".to_vec(), script.into(), b"0".to_vec()];
-    for words in commands {
-        request.push(words.len().to_string().into());
-        request.extend_from_slice(words);
+    for argv in commands {
+        request.push(argv.len().to_string().into());
+        request.extend_from_slice(argv);
     }
     format!("{:?}", client.call(&request))
 }
@@ -92,9 +92,9 @@ fn replies_match_redis() {
     let (server, redis) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     for resp3 in [false, true] {
         let mut clients = [server.node.port(), redis.port()].map(|port| RawClient::connect(port, resp3));
-        let mut compare = |words: &[&str]| {
-            let [ours, redis] = clients.each_mut().map(|client| format!("{:?}", client.call(words)));
-            assert_eq!(ours, redis, "{words:?}");
+        let mut compare = |argv: &[&str]| {
+            let [ours, redis] = clients.each_mut().map(|client| format!("{:?}", client.call(argv)));
+            assert_eq!(ours, redis, "{argv:?}");
         };
         for script in SCRIPTS.trim().lines() {
             compare(&["EVAL", script, "2", "k", "l", "1.5", "x"]);
@@ -229,11 +229,11 @@ fn scripts_are_atomic_and_deadlock_free_in_any_key_order() {
     let transfer = "redis.call('decr', ARGV[1]) redis.call('incr', ARGV[2])";
     server.connect().cmd("MSET a 0 b 0 c 0");
     std::thread::scope(|scope| {
-        for words in ["0 a b", "0 b c", "0 c a", "0 b a"] {
+        for argv in ["0 a b", "0 b c", "0 c a", "0 b a"] {
             scope.spawn(|| {
                 let mut client = server.connect();
                 for _ in 0..300 {
-                    assert_eq!(eval(&mut client, transfer, words), "$null");
+                    assert_eq!(eval(&mut client, transfer, argv), "$null");
                     let values = client.cmd("MGET a b c");
                     let numbers = values.split(['$', ',', ']']).filter_map(|word| word.parse::<i64>().ok());
                     assert_eq!(numbers.sum::<i64>(), 0, "{values}");
@@ -255,10 +255,10 @@ fn infinite_loop_can_be_killed_on_single_worker_node() {
         "LOAD",
         &format!("#!lua name=l\nredis.register_function('f', function() {endless} end)"),
     ]);
-    for (words, kill, wrong) in
+    for (argv, kill, wrong) in
         [(["EVAL", endless], "SCRIPT", "FUNCTION"), (["FCALL", "f"], "FUNCTION", "SCRIPT")]
     {
-        runner.send(&[words[0], words[1], "1", "k"]);
+        runner.send(&[argv[0], argv[1], "1", "k"]);
         wait::until("the node is busy", || other.cmd("GET k").starts_with("-BUSY"));
         assert_starts_with(&server.connect().cmd(&format!("{wrong} KILL")), "-BUSY");
         assert_eq!(other.cmd(&format!("{kill} KILL")), "+OK");
@@ -315,13 +315,13 @@ fn script_is_limited_to_one_slot_in_cluster_mode() {
     assert_eq!(transaction[2], "*[:1]");
     assert_eq!(eval(&mut owner, CALL, &format!("0 get {{{here}}}undeclared")), "$1");
     let neighbour = (0..).map(|n| format!("n{n}")).find(|key| cluster.owner_of(key) == 1).unwrap();
-    for (words, error) in [
+    for (argv, error) in [
         (format!("1 {here} set {neighbour} x"), "-ERR Script attempted to access keys that do not hash"),
         (format!("0 set {there} x"), "-ERR Script attempted to access a non local key"),
         (format!("2 {here} {there} ping"), "-CROSSSLOT"),
         (format!("1 {here} flushall"), "-ERR 'flushall' operates on all keys"),
     ] {
-        assert_starts_with(&eval(&mut owner, CALL, &words), error);
+        assert_starts_with(&eval(&mut owner, CALL, &argv), error);
     }
     // The slot migrates key by key, so a missing key may be on the target.
     let (slot, target) = (Slot::for_key(here.as_bytes()), raw_client(cluster.node(2)).cmd("CLUSTER MYID"));

@@ -37,21 +37,21 @@ impl ObservedServer {
     }
 
     /// Runs a command. Returns its reply type and notifications.
-    fn call(&mut self, words: &[Vec<u8>]) -> (char, Vec<String>) {
+    fn call(&mut self, argv: &[Vec<u8>]) -> (char, Vec<String>) {
         // Redis stores a key even if SET gives it an expiry in the past. Until the key is accessed or
         // reclaimed, BITOP emits a deletion event for it.
-        let expire = [b"EXISTS".to_vec(), words.get(1).cloned().unwrap_or_default()];
-        let kind = self.client.call_all(&[words, &expire, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
-        let mut told = vec![];
+        let expire = [b"EXISTS".to_vec(), argv.get(1).cloned().unwrap_or_default()];
+        let kind = self.client.call_all(&[argv, &expire, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
+        let mut reported = vec![];
         loop {
             let message = self.listener.read();
             let [_, _, channel, text] = &message.items[..] else { panic!("{message:?}") };
             if channel.text == END.as_bytes() {
-                return (kind, told);
+                return (kind, reported);
             }
             // The servers detect expired keys at different times.
             if text.text != b"expired" && !channel.text.ends_with(b":expired") {
-                told.push(format!("{channel:?} {text:?}"));
+                reported.push(format!("{channel:?} {text:?}"));
             }
         }
     }
@@ -66,25 +66,25 @@ fn assert_events_match(templates: &'static str, classes: &str) {
     let mut generator = Generator::new(seed, templates);
     let (mut differences, mut events) = (BTreeMap::new(), 0);
     for _ in 0..COMMANDS {
-        let words = generator.command();
-        let name = String::from_utf8_lossy(&words[0]).to_lowercase();
+        let argv = generator.command();
+        let name = String::from_utf8_lossy(&argv[0]).to_lowercase();
         if RANDOM.contains(&name.as_str()) {
             continue;
         }
-        let (here, there) = (ours.call(&words), redis.call(&words));
+        let (here, there) = (ours.call(&argv), redis.call(&argv));
         events += there.1.len();
         if here != there {
-            let words: Vec<_> = words.iter().take(12).map(|word| word.escape_ascii().to_string()).collect();
+            let argv: Vec<_> = argv.iter().take(12).map(|word| word.escape_ascii().to_string()).collect();
             differences
                 .entry(name)
-                .or_insert(format!("{:.200}\n  ours:  {here:?}\n  redis: {there:?}", words.join(" ")));
+                .or_insert(format!("{:.200}\n  ours:  {here:?}\n  redis: {there:?}", argv.join(" ")));
             ours.client.cmd("FLUSHALL");
             redis.client.cmd("FLUSHALL");
         }
     }
     assert!(events > COMMANDS / 4, "{events}");
-    let told: Vec<String> = differences.into_values().collect();
-    assert!(told.is_empty(), "seed {seed}\n{}", told.join("\n"));
+    let reported: Vec<String> = differences.into_values().collect();
+    assert!(reported.is_empty(), "seed {seed}\n{}", reported.join("\n"));
 }
 
 #[test]
@@ -130,8 +130,8 @@ fn blocking_commands_emit_events() {
     waiter.send_line("BLPOP l 0");
     wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     client.cmd("RPUSH l a");
-    let heard: Vec<_> = (0..3).map(|_| format!("{:?}", listener.read().items[2])).collect();
-    assert_eq!(heard, ["$rpush", "$lpop", "$del"]);
+    let received: Vec<_> = (0..3).map(|_| format!("{:?}", listener.read().items[2])).collect();
+    assert_eq!(received, ["$rpush", "$lpop", "$del"]);
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn events_are_emitted_for_transactions_and_on_replicas() {
         client.cmd(line);
     }
     for listener in &mut listeners {
-        let heard: Vec<_> = (0..2).map(|_| format!("{:?}", listener.read().items[2])).collect();
-        assert_eq!(heard, ["$set", "$incrby"]);
+        let received: Vec<_> = (0..2).map(|_| format!("{:?}", listener.read().items[2])).collect();
+        assert_eq!(received, ["$set", "$incrby"]);
     }
 }

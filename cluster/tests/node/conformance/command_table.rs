@@ -39,8 +39,8 @@ fn text(frame: &RawFrame) -> String {
 fn normalize(frame: &RawFrame) -> String {
     let mut items: Vec<String> = match frame.kind {
         '%' => {
-            let told = frame.items.chunks(2).filter(|pair| !TEXTS.contains(&&*text(&pair[0])));
-            told.map(|pair| format!("{} {}", text(&pair[0]), normalize(&pair[1]))).collect()
+            let reported = frame.items.chunks(2).filter(|pair| !TEXTS.contains(&&*text(&pair[0])));
+            reported.map(|pair| format!("{} {}", text(&pair[0]), normalize(&pair[1]))).collect()
         }
         _ => frame.items.iter().map(normalize).collect(),
     };
@@ -54,16 +54,16 @@ fn normalize(frame: &RawFrame) -> String {
 /// are listed separately instead of under their parent command.
 fn command_metadata(client: &mut RawClient) -> BTreeMap<String, (String, String)> {
     let names: Vec<_> = client.call(&["COMMAND", "LIST"]).items.iter().map(text).collect();
-    let mut told = BTreeMap::new();
+    let mut reported = BTreeMap::new();
     for name in names {
         let mut row = client.call(&["COMMAND", "INFO", &name]).items.remove(0);
         row.items.truncate(9);
         let mut docs = client.call(&["COMMAND", "DOCS", &name]).items.remove(1);
         let members = docs.items.iter().position(|item| item.text == b"subcommands");
         docs.items.truncate(members.unwrap_or(docs.items.len()));
-        told.insert(name, (normalize(&row), normalize(&docs)));
+        reported.insert(name, (normalize(&row), normalize(&docs)));
     }
-    told
+    reported
 }
 
 #[test]
@@ -94,16 +94,16 @@ fn container_commands_list_the_correct_subcommands() {
         }
     }
     assert!(members.len() > 9, "{members:?}");
-    for (container, mut told) in members {
+    for (container, mut reported) in members {
         let help = client.call(&[&container, "HELP"]).items;
         let lines = help.iter().skip(1).map(text).filter(|line| !line.starts_with(' '));
         let mut known: Vec<_> =
             lines.map(|line| line.split(' ').next().unwrap_or_default().to_lowercase()).collect();
         // A legacy alias of another subcommand.
-        told.retain(|name| name != "slaves");
+        reported.retain(|name| name != "slaves");
         known.sort();
         known.dedup();
-        assert_eq!(told, known, "{container}");
+        assert_eq!(reported, known, "{container}");
     }
 }
 
@@ -155,9 +155,9 @@ fn arity_errors_match_redis() {
         if !known.contains_key(&name) || arity == -1 {
             continue;
         }
-        let words = if arity == 1 { vec![name.as_str(), "extra"] } else { vec![name.as_str()] };
-        let refused = format!("{:?}", ours.call(&words));
+        let argv = if arity == 1 { vec![name.as_str(), "extra"] } else { vec![name.as_str()] };
+        let refused = format!("{:?}", ours.call(&argv));
         assert!(refused.ends_with(&format!("wrong number of arguments for '{name}' command")), "{refused}");
-        assert_eq!(format!("{:?}", redis.call(&words)), refused);
+        assert_eq!(format!("{:?}", redis.call(&argv)), refused);
     }
 }

@@ -141,13 +141,13 @@ fn compat_valkey_feature_list_is_up_to_date() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("compatibility");
     let valkey = TestNode::start_redis(folder.path(), &[]);
-    let words = |request: &[&str], step: usize| {
+    let argv = |request: &[&str], step: usize| {
         let items = RawClient::connect(valkey.port(), false).call(request).items;
         items.into_iter().step_by(step).map(|item| String::from_utf8(item.text).unwrap()).collect::<Vec<_>>()
     };
     for (section, names) in [
-        ("commands", countable_commands(&words(&["COMMAND", "LIST"], 1))),
-        ("settings", words(&["CONFIG", "GET", "*"], 2).into_iter().collect()),
+        ("commands", countable_commands(&argv(&["COMMAND", "LIST"], 1))),
+        ("settings", argv(&["CONFIG", "GET", "*"], 2).into_iter().collect()),
         ("info", info_fields(valkey.port())),
     ] {
         let listed: BTreeSet<_> = valkey_section(section).into_keys().map(str::to_owned).collect();

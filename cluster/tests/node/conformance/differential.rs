@@ -64,35 +64,32 @@ struct ClientPair {
 }
 
 impl ClientPair {
-    fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> (RawFrame, RawFrame) {
+    fn call<A: AsRef<[u8]>>(&mut self, argv: &[A]) -> (RawFrame, RawFrame) {
         // Let both servers run concurrently.
-        self.ours.send(words);
-        self.redis.send(words);
+        self.ours.send(argv);
+        self.redis.send(argv);
         (self.ours.read(), self.redis.read())
     }
 
     /// Runs a command on both servers, and compares the replies.
-    fn compare(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
-        let name = String::from_utf8_lossy(&words[0]).to_ascii_lowercase();
+    fn compare(&mut self, argv: &[Vec<u8>]) -> Result<(), String> {
+        let name = String::from_utf8_lossy(&argv[0]).to_ascii_lowercase();
         match &*name {
-            "spop" => return self.compare_spop(words),
-            "randomkey" if words.len() == 1 => return self.compare_randomkey(),
-            "dbsize" if words.len() == 1 => return self.compare_dbsize(),
+            "spop" => return self.compare_spop(argv),
+            "randomkey" if argv.len() == 1 => return self.compare_randomkey(),
+            "dbsize" if argv.len() == 1 => return self.compare_dbsize(),
             _ => {}
         }
-        let (ours, redis) = self.call(words);
+        let (ours, redis) = self.call(argv);
         if name.ends_with("incrbyfloat") {
             // Both servers add long doubles, and print them in the same way.
-            return if ours == redis { Ok(()) } else { Err(describe_mismatch(words, &ours, &redis)) };
+            return if ours == redis { Ok(()) } else { Err(describe_mismatch(argv, &ours, &redis)) };
         }
         let (ours, redis) = match () {
             () if RANDOM.contains(&name.as_str()) => (shape(&ours), shape(&redis)),
             () => (normalize(&name, ours), normalize(&name, redis)),
         };
-        if name == "scan"
-            && !words.contains(&b"10000".to_vec())
-            && ours.kind == redis.kind
-            && ours.kind == '*'
+        if name == "scan" && !argv.contains(&b"10000".to_vec()) && ours.kind == redis.kind && ours.kind == '*'
         {
             // Cursors and batches differ between the servers.
             return Ok(());
@@ -101,17 +98,17 @@ impl ClientPair {
         if equivalent(&ours, &redis) || is_within_tolerance(&ours, &redis, slack) {
             return Ok(());
         }
-        Err(describe_mismatch(words, &ours, &redis))
+        Err(describe_mismatch(argv, &ours, &redis))
     }
 
     /// Takes the members that our node popped at random and removes the same members from the reference
     /// server.
-    fn compare_spop(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
-        let ours = self.ours.call(words);
-        let mut srem = vec![b"SREM".to_vec(), words.get(1).cloned().unwrap_or_default()];
+    fn compare_spop(&mut self, argv: &[Vec<u8>]) -> Result<(), String> {
+        let ours = self.ours.call(argv);
+        let mut srem = vec![b"SREM".to_vec(), argv.get(1).cloned().unwrap_or_default()];
         match ours.kind {
             '-' => {
-                let redis = self.redis.call(words);
+                let redis = self.redis.call(argv);
                 return if ours == redis { Ok(()) } else { Err(format!("spop: {ours:?} {redis:?}")) };
             }
             '$' if ours.text != b"null" => srem.push(ours.text),
@@ -164,18 +161,18 @@ impl ClientPair {
                 _ => &[],
             };
             for command in all {
-                let words =
+                let argv =
                     command.split(' ').map(|word| if word == "K" { key.as_bytes() } else { word.as_bytes() });
-                self.compare(&words.map(<[u8]>::to_vec).collect::<Vec<_>>())?;
+                self.compare(&argv.map(<[u8]>::to_vec).collect::<Vec<_>>())?;
             }
         }
         self.compare(&[b"DBSIZE".to_vec()])
     }
 }
 
-fn describe_mismatch(words: &[Vec<u8>], ours: &RawFrame, redis: &RawFrame) -> String {
-    let words: Vec<_> = words.iter().take(20).map(|word| format!("'{}'", word.escape_ascii())).collect();
-    format!("{}\n  ours:  {ours:?}\n  redis: {redis:?}", words.join(" "))
+fn describe_mismatch(argv: &[Vec<u8>], ours: &RawFrame, redis: &RawFrame) -> String {
+    let argv: Vec<_> = argv.iter().take(20).map(|word| format!("'{}'", word.escape_ascii())).collect();
+    format!("{}\n  ours:  {ours:?}\n  redis: {redis:?}", argv.join(" "))
 }
 
 /// Sorts unordered replies and clears implementation-specific parts.
@@ -252,8 +249,8 @@ fn zdiffstore_result_encoding_matches_redis() {
         "ZDIFFSTORE a 2 a b",
         "OBJECT ENCODING a",
     ] {
-        let words: Vec<Vec<u8>> = line.split(' ').map(|word| word.as_bytes().to_vec()).collect();
-        pair.compare(&words).unwrap();
+        let argv: Vec<Vec<u8>> = line.split(' ').map(|word| word.as_bytes().to_vec()).collect();
+        pair.compare(&argv).unwrap();
     }
 }
 
@@ -277,24 +274,24 @@ fn run(suite: &Suite, resp3: bool) {
     let keys = (suite.keys)();
     let mut differences = BTreeMap::new();
     for number in 1..=commands {
-        let words = generator.command();
-        if words.iter().any(|word| !traced.is_empty() && word == traced.as_bytes()) {
-            let shown: Vec<_> = words.iter().map(|word| word.escape_ascii().to_string()).collect();
+        let argv = generator.command();
+        if argv.iter().any(|word| !traced.is_empty() && word == traced.as_bytes()) {
+            let shown: Vec<_> = argv.iter().map(|word| word.escape_ascii().to_string()).collect();
             println!("{number}: {:.200}", shown.join(" "));
         }
-        let outcome = pair.compare(&words);
+        let outcome = pair.compare(&argv);
         let outcome =
             outcome.and_then(|()| if number % COMPARE_EVERY == 0 { pair.compare_all(&keys) } else { Ok(()) });
         if let Err(difference) = outcome {
             // Reset both servers to the same state, so each difference is reported once.
             pair.call(&["FLUSHALL"]);
             differences
-                .entry(words[0].to_ascii_lowercase())
+                .entry(argv[0].to_ascii_lowercase())
                 .or_insert(format!("command {number}: {difference}"));
         }
     }
-    let told: Vec<String> = differences.into_values().collect();
-    assert!(told.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", told.join("\n"));
+    let reported: Vec<String> = differences.into_values().collect();
+    assert!(reported.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", reported.join("\n"));
 }
 
 #[test]

@@ -35,8 +35,9 @@ pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
     let redis: Vec<_> = redis.into_iter().map(reword).collect();
     assert!(ours.len() == redis.len() && !ours.is_empty());
     let differences = ours.iter().zip(&redis).filter(|(ours, redis)| ours != redis);
-    let told: Vec<_> = differences.map(|(ours, redis)| format!("ours:  {ours}\nredis: {redis}")).collect();
-    assert!(told.is_empty(), "{}", told.join("\n"));
+    let reported: Vec<_> =
+        differences.map(|(ours, redis)| format!("ours:  {ours}\nredis: {redis}")).collect();
+    assert!(reported.is_empty(), "{}", reported.join("\n"));
 }
 
 /// Returns each line of the script together with its reply.
@@ -46,42 +47,42 @@ fn replies(node: &TestNode, script: &str) -> Vec<String> {
     let lines = script.lines().map(str::trim).filter(|line| !line.is_empty());
     lines
         .map(|line| {
-            let mut words: Vec<_> =
+            let mut argv: Vec<_> =
                 line.split_whitespace().map(|word| if word == "''" { "" } else { word }).collect();
             let client =
-                clients.entry(words.remove(0)).or_insert_with(|| RawClient::connect(node.port(), false));
-            format!("{line} → {}", step(client, &words))
+                clients.entry(argv.remove(0)).or_insert_with(|| RawClient::connect(node.port(), false));
+            format!("{line} → {}", step(client, &argv))
         })
         .collect()
 }
 
-fn step(client: &mut RawClient, words: &[&str]) -> String {
-    let told =
+fn step(client: &mut RawClient, argv: &[&str]) -> String {
+    let reported =
         |client: &mut RawClient| client.try_read().map_or("closed".to_owned(), |frame| format!("{frame:?}"));
-    match words {
-        ["<"] => told(client),
+    match argv {
+        ["<"] => reported(client),
         ["gone"] => {
             while client.try_read().is_some() {}
             "closed".to_owned()
         }
-        ["+", words @ ..] => {
-            client.send(words);
+        ["+", argv @ ..] => {
+            client.send(argv);
             "sent".to_owned()
         }
-        ["?", words @ ..] => client.call(words).kind.to_string(),
-        ["~", words @ ..] => {
-            let reply = client.call(words);
+        ["?", argv @ ..] => client.call(argv).kind.to_string(),
+        ["~", argv @ ..] => {
+            let reply = client.call(argv);
             let mut pairs: Vec<_> = reply.items.chunks(2).map(|pair| format!("{pair:?}")).collect();
             pairs.sort();
             format!("{}{pairs:?}", reply.kind)
         }
-        ["!", words @ .., wanted] => {
-            wait::until(wanted, || format!("{:?}", client.call(words)) == *wanted);
+        ["!", argv @ .., wanted] => {
+            wait::until(wanted, || format!("{:?}", client.call(argv)) == *wanted);
             (*wanted).to_owned()
         }
-        words => {
-            client.send(words);
-            told(client)
+        argv => {
+            client.send(argv);
+            reported(client)
         }
     }
 }

@@ -118,14 +118,14 @@ fn run(templates: &'static str) {
         let [ours, redis] = [&mut ours, &mut redis].map(|side| side.effects(&keys, &command));
         // XSETID changes a stream, but in Redis a transaction that watches the stream does not fail.
         if ours != redis && !command[0].eq_ignore_ascii_case(b"xsetid") {
-            let words: Vec<_> =
+            let argv: Vec<_> =
                 command.iter().take(20).map(|word| format!("'{}'", word.escape_ascii())).collect();
-            let told = format!("{} {keys:?}\n  ours:  {ours}\n  redis: {redis}", words.join(" "));
-            differences.entry(command[0].clone()).or_insert(told);
+            let reported = format!("{} {keys:?}\n  ours:  {ours}\n  redis: {redis}", argv.join(" "));
+            differences.entry(command[0].clone()).or_insert(reported);
         }
     }
-    let told: Vec<String> = differences.into_values().collect();
-    assert!(told.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", told.join("\n"));
+    let reported: Vec<String> = differences.into_values().collect();
+    assert!(reported.is_empty(), "RUSTIDOCS_SEED={seed}\n{}", reported.join("\n"));
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn restore_sets_idle_time_or_frequency() {
         let began_s = clock_s(program, &mut client);
         client.cmd("SET k v");
         let dump = client.call(&["DUMP", "k"]).text;
-        let mut told = vec![];
+        let mut reported = vec![];
         for policy in ["noeviction", "allkeys-lfu"] {
             client.cmd(&format!("CONFIG SET maxmemory-policy {policy}"));
             for options in [
@@ -173,18 +173,19 @@ fn restore_sets_idle_time_or_frequency() {
                 "IDLETIME",
                 "ABSTTL FREQ 9",
             ] {
-                let words = [&b"RESTORE"[..], b"k", b"0", &dump, b"REPLACE"].into_iter();
-                let words: Vec<_> = words.chain(options.split(' ').map(str::as_bytes)).collect();
-                let restored = client.call(&words);
+                let argv = [&b"RESTORE"[..], b"k", b"0", &dump, b"REPLACE"].into_iter();
+                let argv: Vec<_> = argv.chain(options.split(' ').map(str::as_bytes)).collect();
+                let restored = client.call(&argv);
                 let what = if policy == "allkeys-lfu" { "FREQ" } else { "IDLETIME" };
                 let used = client.cmd(&format!("OBJECT {what} k"));
                 let used: u64 = used.strip_prefix(':').expect(&used).parse().unwrap();
                 // Idle time grows by at most the number of elapsed clock seconds, usually zero.
                 let ticked = if what == "FREQ" { 0 } else { clock_s(program, &mut client) - began_s };
-                told.push((format!("{policy} {options}: {restored:?}"), used.saturating_sub(ticked)..=used));
+                reported
+                    .push((format!("{policy} {options}: {restored:?}"), used.saturating_sub(ticked)..=used));
             }
         }
-        told
+        reported
     });
     for ((ours, here), (redis, there)) in ours.iter().zip(&redis) {
         assert_eq!(ours, redis);

@@ -27,12 +27,12 @@ impl Fixture {
         let mut client = self.server.connect();
         client.send_bytes(bytes);
         self.assert_bystander_unaffected();
-        let mut told = vec![];
+        let mut reported = vec![];
         while let Some(reply) = client.try_read() {
-            told.push(format!("{reply:?}"));
+            reported.push(format!("{reply:?}"));
         }
         self.assert_bystander_unaffected();
-        told
+        reported
     }
 
     fn assert_bystander_unaffected(&mut self) {
@@ -80,7 +80,7 @@ fn slow_reader_neither_exhausts_memory_nor_starves_others() {
 #[test]
 fn invalid_resp_returns_same_error_as_redis_and_closes_connection() {
     let mut node = Fixture::start(&[]);
-    for (bytes, said) in [
+    for (bytes, expected) in [
         (&b"*x\r\n"[..], "invalid multibulk length"),
         (b"*1048577\r\n", "invalid multibulk length"),
         (b"*99999999999999999999999\r\n", "invalid multibulk length"),
@@ -95,7 +95,7 @@ fn invalid_resp_returns_same_error_as_redis_and_closes_connection() {
     ] {
         assert_eq!(
             node.replies_to(bytes),
-            [format!("-ERR Protocol error: {said}")],
+            [format!("-ERR Protocol error: {expected}")],
             "{}",
             bytes.escape_ascii()
         );
@@ -134,20 +134,20 @@ fn truncated_request_has_no_effect() {
 #[test]
 fn configured_limits_are_enforced() {
     let mut node = Fixture::start(&["--proto-max-bulk-len", "1mb", "--client-query-buffer-limit", "1mb"]);
-    let said = node.replies_to(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n");
-    assert_eq!(said, ["-ERR Protocol error: invalid bulk length"]);
+    let expected = node.replies_to(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n");
+    assert_eq!(expected, ["-ERR Protocol error: invalid bulk length"]);
     // A pipeline of complete requests may be larger than the limit, but a single request may not.
     let mut client = node.server.connect();
     let pipeline = format!("ECHO {}\r\n", "x".repeat(1_000)).repeat(3_000);
     client.send_bytes(pipeline.as_bytes());
     (0..3_000).for_each(|_| assert_eq!(client.read().text.len(), 1_000));
     node.assert_bystander_unaffected();
-    let mut words = vec!["RPUSH".to_owned(), "l".to_owned()];
-    words.extend((0..3).map(|_| "x".repeat(700_000)));
+    let mut argv = vec!["RPUSH".to_owned(), "l".to_owned()];
+    argv.extend((0..3).map(|_| "x".repeat(700_000)));
     let mut client = node.server.connect();
     // The node may close the connection before all of the request is written.
     let mut request: Vec<u8> = vec![];
-    shared::resp::write::request(&mut request, &words);
+    shared::resp::write::request(&mut request, &argv);
     client.send_bytes(&request);
     assert!(client.try_read().is_none(), "a request beyond client-query-buffer-limit");
     node.assert_bystander_unaffected();

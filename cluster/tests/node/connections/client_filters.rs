@@ -50,15 +50,15 @@ fn check_filters(port: u16) {
     });
     bo.cmd("SUBSCRIBE c");
     for (filter, due) in FILTERS.lines().filter_map(|row| row.split_once('|')) {
-        let (said, due) = (me.cmd(&format!("CLIENT LIST {filter}")), due.trim());
-        let mut names: Vec<_> = said.split(' ').filter_map(|field| field.strip_prefix("name=")).collect();
+        let (reply, due) = (me.cmd(&format!("CLIENT LIST {filter}")), due.trim());
+        let mut names: Vec<_> = reply.split(' ').filter_map(|field| field.strip_prefix("name=")).collect();
         names.sort_unstable();
-        let is_due = if said.starts_with('-') {
-            due.starts_with('-') && said.starts_with(due)
+        let is_due = if reply.starts_with('-') {
+            due.starts_with('-') && reply.starts_with(due)
         } else {
             names.join(" ").trim() == due
         };
-        assert!(is_due, "{filter}: {said}");
+        assert!(is_due, "{filter}: {reply}");
     }
     assert_eq!(me.cmd("CLIENT KILL LIB-NAME lib NOT-NAME ana"), ":1");
     assert!(bo.try_read().is_none());

@@ -113,8 +113,8 @@ fn client_reply_modes_work_in_any_order() {
             let [ours, redis] = clients.each_mut().map(|client| {
                 // A single write sends them as one pipeline.
                 let request = |line: &&str| -> String {
-                    let words = line.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len()));
-                    format!("*{}\r\n{}", line.split(' ').count(), words.collect::<String>())
+                    let argv = line.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len()));
+                    format!("*{}\r\n{}", line.split(' ').count(), argv.collect::<String>())
                 };
                 client.send_bytes(lines.iter().map(request).collect::<String>().as_bytes());
                 let mut replies = vec![];
@@ -149,25 +149,25 @@ fn client_list_reports_connection_state() {
     let (mut one, mut other) = (server.connect(), server.connect());
     one.cmd("CLIENT SETNAME one");
     other.cmd("CLIENT SETNAME other");
-    let mut told = |name: &str| field(&mut other, "one", name).unwrap();
+    let mut reported = |name: &str| field(&mut other, "one", name).unwrap();
     assert_eq!(
-        [told("flags"), told("multi"), told("sub"), told("resp"), told("db")],
+        [reported("flags"), reported("multi"), reported("sub"), reported("resp"), reported("db")],
         ["N", "-1", "0", "2", "0"]
     );
-    assert_eq!(told("addr"), one.address());
+    assert_eq!(reported("addr"), one.address());
     let id = one.cmd("CLIENT ID");
-    assert_eq!(format!(":{}", told("id")), id);
+    assert_eq!(format!(":{}", reported("id")), id);
     one.cmd("MULTI");
     one.cmd("SET k v");
-    assert_eq!([told("flags"), told("multi")], ["x", "1"]);
+    assert_eq!([reported("flags"), reported("multi")], ["x", "1"]);
     one.cmd("DISCARD");
     one.call(&["HELLO", "3"]);
     one.cmd("CLIENT NO-EVICT on");
-    assert_eq!([told("flags"), told("resp")], ["e", "3"]);
+    assert_eq!([reported("flags"), reported("resp")], ["e", "3"]);
     one.send_line("SUBSCRIBE a b");
     (0..2).for_each(|_| drop(one.read()));
     one.cmd("PSUBSCRIBE p*");
-    assert_eq!([told("flags"), told("sub"), told("psub")], ["Pe", "2", "1"]);
+    assert_eq!([reported("flags"), reported("sub"), reported("psub")], ["Pe", "2", "1"]);
     one.cmd("RESET");
     one.cmd("CLIENT SETNAME one");
     one.send_line("BLPOP nothing 0");
@@ -242,7 +242,7 @@ fn client_pause_temporarily_blocks_writes_or_all_commands() {
 fn client_unblock_causes_a_timeout_or_error_reply() {
     let server = TestServer::start(&[]);
     let mut operator = server.connect();
-    for (how, said) in [
+    for (how, expected) in [
         ("", "*null[]"),
         (" TIMEOUT", "*null[]"),
         (" ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK"),
@@ -253,7 +253,7 @@ fn client_unblock_causes_a_timeout_or_error_reply() {
         client.send_line("BLPOP nothing 0");
         wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
         assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":1");
-        assert_eq!(format!("{:?}", client.read()), said);
+        assert_eq!(format!("{:?}", client.read()), expected);
         assert_eq!(client.cmd("PING"), "+PONG");
     }
 }

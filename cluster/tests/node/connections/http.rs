@@ -100,7 +100,7 @@ fn rejected_request_has_no_effect() {
     let (server, http) = Http::start(&["--proto-max-bulk-len", "1000"]);
     let (mut client, long) = (server.connect(), "x".repeat(1_001));
     client.cmd("RPUSH list a");
-    for (status, request, arguments, words) in [
+    for (status, request, arguments, message) in [
         (400, "PUT /keys/k?tll=5", &[][..], "Unknown parameter 'tll'"),
         (400, "PUT /keys/k?ttl=5&ttl=6", &[], "more than once"),
         (400, "PUT /keys/k?ttl=0", &[], "invalid expire time"),
@@ -115,7 +115,7 @@ fn rejected_request_has_no_effect() {
         (413, "PUT /keys/k", &["-d", &long, "-H", "Transfer-Encoding: chunked"], "1000 bytes"),
     ] {
         let answer = http.expect(status, request, arguments);
-        assert!(answer.body.contains(words), "{request}: {answer:?}");
+        assert!(answer.body.contains(message), "{request}: {answer:?}");
     }
     client.cmd("CONFIG SET maxmemory 1");
     http.expect(507, "PUT /keys/k", &[]);

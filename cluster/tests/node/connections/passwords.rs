@@ -67,13 +67,13 @@ fn new_password_applies_to_new_clients() {
 #[test]
 fn request_size_is_limited_before_auth() {
     let server = TestServer::start(&["--requirepass", "secret"]);
-    for (bytes, said) in [
+    for (bytes, expected) in [
         (&b"*11\r\n"[..], "-ERR Protocol error: unauthenticated multibulk length"),
         (b"*2\r\n$4\r\nAUTH\r\n$16385\r\n", "-ERR Protocol error: unauthenticated bulk length"),
     ] {
         let mut client = server.connect();
         client.send_bytes(bytes);
-        assert_eq!(format!("{:?}", client.read()), said);
+        assert_eq!(format!("{:?}", client.read()), expected);
         assert!(client.try_read().is_none());
     }
 }

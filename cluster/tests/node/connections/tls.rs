@@ -40,8 +40,8 @@ impl TlsNode {
         self.redis_cli(&["--cacert", &authority, "--cert", &certificate, "--key", &key], command)
     }
 
-    fn assert_logged(&self, words: &str) {
-        wait::until(words, || fs::read_to_string(self.node.log_path()).unwrap().contains(words));
+    fn assert_logged(&self, message: &str) {
+        wait::until(message, || fs::read_to_string(self.node.log_path()).unwrap().contains(message));
     }
 }
 

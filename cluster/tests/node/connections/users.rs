@@ -123,10 +123,10 @@ fn permissions_of_randomly_generated_users_match_redis() {
     for _ in 0..cases(150, 3_000) {
         script += &format!("a ACL SETUSER ana {}\n", pick(RULES));
         for _ in 0..10 {
-            let words = pick(REQUESTS)
+            let argv = pick(REQUESTS)
                 .split(' ')
                 .map(|word| if word == "_" { pick("a|a1|a*|b|b1|c|dd") } else { word });
-            script += &format!("a ACL DRYRUN ana {}\n", words.collect::<Vec<_>>().join(" "));
+            script += &format!("a ACL DRYRUN ana {}\n", argv.collect::<Vec<_>>().join(" "));
         }
     }
     assert_matches_redis(&[], &script);

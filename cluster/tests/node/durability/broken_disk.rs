@@ -47,15 +47,15 @@ fn disk_errors_are_reported_to_the_client() {
         assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED, "the other ranges are unaffected");
         // The node accepts the write in memory. The disk error surfaces later.
         assert_eq!(client.cmd("SET {t} lost"), "+OK");
-        let said = client.cmd("WAITAOF 1 0 0");
+        let reply = client.cmd("WAITAOF 1 0 0");
         let expected = format!(
             "-MISCONF Errors writing to the AOF file: the store no longer accepts writes: {}: {what}",
             log.display()
         );
-        assert!(said.starts_with(&expected), "{said}");
+        assert!(reply.starts_with(&expected), "{reply}");
         for line in ["SET {t} more", "SET elsewhere v", "DEL elsewhere", "FLUSHALL", "LPUSH new v"] {
-            let said = other.cmd(line);
-            assert!(said.starts_with("-MISCONF "), "{line}: {said}");
+            let reply = other.cmd(line);
+            assert!(reply.starts_with("-MISCONF "), "{line}: {reply}");
         }
         assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "));
         assert_eq!(other.cmd(&format!("GET {ELSEWHERE}")), "$kept");
@@ -87,8 +87,8 @@ fn unsynced_write_is_not_acknowledged_with_appendfsync_always() {
 
 /// Rewrites the whole log and waits for completion.
 fn rewrite(server: &TestServer) {
-    let said = server.connect().cmd("BGREWRITEAOF");
-    assert_eq!(said, "+Background append only file rewriting started");
+    let reply = server.connect().cmd("BGREWRITEAOF");
+    assert_eq!(reply, "+Background append only file rewriting started");
     wait::until("the rewrite finishes", || server.info("persistence", "aof_rewrite_in_progress") == "0");
 }
 
@@ -130,8 +130,8 @@ fn node_rejects_writes_but_loses_no_data_if_manifest_cannot_be_written() {
     fs::remove_file(&manifest).unwrap();
     fs::create_dir(&manifest).unwrap();
     rewrite(&server);
-    let said = client.cmd("SET {t} 2");
-    assert!(said.starts_with("-MISCONF ") && said.contains("manifest.new: cannot rename"), "{said}");
+    let reply = client.cmd("SET {t} 2");
+    assert!(reply.starts_with("-MISCONF ") && reply.contains("manifest.new: cannot rename"), "{reply}");
     assert!(client.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "));
     assert_eq!(client.cmd("GET {t}"), "$1");
     server.node.kill();
@@ -153,7 +153,7 @@ fn startup_error_identifies_the_unwritable_directory() {
         let mut process =
             Process::spawn(&binary::workspace_binary(binary::NODE), &args, &folder.path().join("log"));
         assert!(!process.wait().success());
-        let said = process.log();
-        assert!(said.contains(dir.to_str().unwrap()) && !said.contains("panicked"), "{said}");
+        let reply = process.log();
+        assert!(reply.contains(dir.to_str().unwrap()) && !reply.contains("panicked"), "{reply}");
     }
 }

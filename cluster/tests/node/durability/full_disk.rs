@@ -50,8 +50,8 @@ fn full_disk_makes_the_node_read_only() {
             break written;
         }
         match client.cmd("WAITAOF 1 0 0") {
-            said if said == SAVED => saved += 1,
-            said => break said,
+            reply if reply == SAVED => saved += 1,
+            reply => break reply,
         }
         assert!(saved < 2_000, "the disk never filled up");
     };
@@ -62,8 +62,8 @@ fn full_disk_makes_the_node_read_only() {
     );
     assert!(saved > 150, "{saved} keys were saved");
     for line in ["SET {t}more v", "SET elsewhere v", "DEL {t}0", "FLUSHALL", "EXPIRE {t}0 1"] {
-        let said = other.cmd(line);
-        assert!(said.starts_with("-MISCONF "), "{line}: {said}");
+        let reply = other.cmd(line);
+        assert!(reply.starts_with("-MISCONF "), "{line}: {reply}");
     }
     assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "), "nothing is reported as saved");
     assert_eq!(client.cmd("MULTI"), "+OK");

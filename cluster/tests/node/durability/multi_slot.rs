@@ -23,8 +23,8 @@ const ACCOUNTS: [&str; 4] = ["a", "b", "c", "d"];
 
 fn send_all(client: &mut RawClient, lines: &str) {
     for line in lines.split("; ") {
-        let said = client.cmd(line);
-        assert!(!said.starts_with('-'), "{line}: {said}");
+        let reply = client.cmd(line);
+        assert!(!reply.starts_with('-'), "{line}: {reply}");
     }
 }
 
@@ -217,9 +217,9 @@ fn multi_slot_writes_are_recovered_from_single_key_log_entries() {
     server.node.terminate();
     let config = persistence::Config::new(server.node.dir().join("appendonlydir"));
     let (store, _) = persistence::Store::open(&config, &()).unwrap();
-    for words in [&["SET", "a", "1"][..], &["SET", "b", "2"], &["DEL", "a"], &["SET", "c", "1"]] {
+    for argv in [&["SET", "a", "1"][..], &["SET", "b", "2"], &["DEL", "a"], &["SET", "c", "1"]] {
         store
-            .append(Slot::for_key(words[1].as_bytes()), |out| shared::resp::write::request(out, words))
+            .append(Slot::for_key(argv[1].as_bytes()), |out| shared::resp::write::request(out, argv))
             .unwrap();
     }
     store.close().unwrap();

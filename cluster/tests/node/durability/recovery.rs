@@ -40,15 +40,15 @@ fn all_writes_survive_a_crash_and_log_rewrite() {
         let mut generator = Generator::new(seed.wrapping_add(round as u64), templates);
         let commands = (0..COMMANDS).map(|number| (number, generator.command()));
         let wanted =
-            |number, words: &[Vec<u8>]| number == COMMANDS / 2 || !words[0].eq_ignore_ascii_case(b"flushall");
-        let commands = commands.filter(|(number, words)| wanted(*number, words)).map(|(_, words)| words);
+            |number, argv: &[Vec<u8>]| number == COMMANDS / 2 || !argv[0].eq_ignore_ascii_case(b"flushall");
+        let commands = commands.filter(|(number, argv)| wanted(*number, argv)).map(|(_, argv)| argv);
         client.call_all(&commands.collect::<Vec<_>>());
         // There are only about 15 string keys, and the last commands may have deleted many of them.
         wait::until("there are keys to compare", || {
             let enough = client.call(&["KEYS", "*"]).items.len() > 10;
             if !enough {
                 let more = std::iter::repeat_with(|| generator.command()).take(20);
-                let more = more.filter(|words| !words[0].eq_ignore_ascii_case(b"flushall"));
+                let more = more.filter(|argv| !argv[0].eq_ignore_ascii_case(b"flushall"));
                 client.call_all(&more.collect::<Vec<_>>());
             }
             enough
@@ -259,9 +259,9 @@ fn start_corrupted(server: &mut TestServer) -> String {
     }
     assert_eq!((client.cmd("SET other v"), client.cmd("WAITAOF 1 0 0")), ("+OK".into(), SAVED.into()));
     assert_eq!(server.info("persistence", "aof_damaged_slots"), "15360-16383");
-    let said = server.node.process().unwrap().log();
+    let output = server.node.process().unwrap().log();
     server.node.kill();
-    said
+    output
 }
 
 /// Runs `check` or `repair` on the node's files. Returns whether it succeeded, and its output.
@@ -288,17 +288,17 @@ fn corrupt_range_does_not_block_healthy_ranges() {
     fs::write(&log, &bytes).unwrap();
     let start = format!("slots 15360-16383: {}: damaged at byte ", log.display());
     assert!(start_corrupted(&mut server).contains(&start));
-    let (is_sound, said) = run_offline("check", &server);
-    let place: usize = said.strip_prefix(&start).unwrap().split(':').next().unwrap().parse().unwrap();
-    assert!(!is_sound && place > before && place <= at, "{said}");
+    let (is_sound, output) = run_offline("check", &server);
+    let place: usize = output.strip_prefix(&start).unwrap().split(':').next().unwrap().parse().unwrap();
+    assert!(!is_sound && place > before && place <= at, "{output}");
     assert_eq!(fs::read(&log).unwrap(), bytes);
     // A single flipped bit would be corrected.
     bytes[at + 1] ^= 1;
     fs::write(&log, &bytes).unwrap();
-    let (is_sound, said) = run_offline("repair", &server);
-    assert!(is_sound && said.contains("Lost: 11 writes to slots 15891."), "{said}");
-    let is_listed = |number| said.contains(&format!("may be stale: \"{{t}}{number}\" in database 0"));
-    assert!((0..20).all(|number| is_listed(number) == (number >= 9)), "{said}");
+    let (is_sound, output) = run_offline("repair", &server);
+    assert!(is_sound && output.contains("Lost: 11 writes to slots 15891."), "{output}");
+    let is_listed = |number| output.contains(&format!("may be stale: \"{{t}}{number}\" in database 0"));
+    assert!((0..20).all(|number| is_listed(number) == (number >= 9)), "{output}");
     server.node.start();
     assert_eq!(server.connect().cmd("GET {t}8"), "$value-8-of-twenty");
     assert_eq!(server.connect().cmd("DBSIZE"), ":10");
@@ -337,8 +337,8 @@ fn incomplete_last_record_is_truncated_and_reported() {
     let last = offset_of(&whole, "value-19-of-twenty");
     fs::write(&log, &whole[..last + 5]).unwrap();
     server.node.start();
-    let said = server.node.process().unwrap().log();
-    assert!(said.contains("torn") && said.contains(&log.display().to_string()), "{said}");
+    let output = server.node.process().unwrap().log();
+    assert!(output.contains("torn") && output.contains(&log.display().to_string()), "{output}");
     let mut client = server.connect();
     assert_eq!(client.cmd("DBSIZE"), ":19");
     client.cmd("SET {t}more v");
@@ -356,8 +356,8 @@ fn unrecognized_log_file_is_rejected_and_left_untouched() {
     for foreign in [&letter[..], &[&whole[..], letter].concat()] {
         fs::write(&log, foreign).unwrap();
         let at = foreign.len() - letter.len();
-        let said = start_corrupted(&mut server);
-        assert!(said.contains(&format!("{}: damaged at byte {at}: ", log.display())), "{said}");
+        let output = start_corrupted(&mut server);
+        assert!(output.contains(&format!("{}: damaged at byte {at}: ", log.display())), "{output}");
         assert_eq!(fs::read(&log).unwrap(), foreign);
     }
     fs::write(&log, &whole).unwrap();
@@ -366,8 +366,8 @@ fn unrecognized_log_file_is_rejected_and_left_untouched() {
     // The node records the length of its log at startup, so it can also detect a file that was emptied.
     server.node.kill();
     fs::write(&log, b"").unwrap();
-    let said = start_corrupted(&mut server);
-    assert!(said.contains(&log.display().to_string()) && said.contains("durable up to"), "{said}");
+    let output = start_corrupted(&mut server);
+    assert!(output.contains(&log.display().to_string()) && output.contains("durable up to"), "{output}");
 }
 
 #[test]
@@ -410,8 +410,8 @@ fn two_processes_cannot_run_as_same_cluster_node() {
         let free = other.node.port().to_string();
         drop(other);
         assert_ne!(port, free);
-        let said = startup_error_with(&server, &[&options[..], &["--port", &free]].concat());
-        assert!(said.contains("nodes.conf is already used by a different cluster node"), "{said}");
+        let output = startup_error_with(&server, &[&options[..], &["--port", &free]].concat());
+        assert!(output.contains("nodes.conf is already used by a different cluster node"), "{output}");
         assert_eq!(fs::read(&nodes_conf).unwrap(), before);
         assert_eq!(server.connect().cmd("PING"), "+PONG");
     }
@@ -424,8 +424,11 @@ fn incomplete_last_record_is_kept_when_truncation_is_disabled() {
     let whole = fs::read(&log).unwrap();
     let torn = &whole[..whole.len() - 3];
     fs::write(&log, torn).unwrap();
-    let said = startup_error_with(&server, &["--appendonly", "yes", "--aof-load-truncated", "no"]);
-    assert!(said.contains(&log.display().to_string()) && said.contains("truncation is disabled"), "{said}");
+    let output = startup_error_with(&server, &["--appendonly", "yes", "--aof-load-truncated", "no"]);
+    assert!(
+        output.contains(&log.display().to_string()) && output.contains("truncation is disabled"),
+        "{output}"
+    );
     assert_eq!(fs::read(&log).unwrap(), torn);
 }
 

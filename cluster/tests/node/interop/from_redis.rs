@@ -28,7 +28,7 @@ fn list_recursively(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Starts a node in a directory and checks that it exits with these messages.
-fn assert_startup_fails(dir: &Path, options: &[&str], words: &[&str]) {
+fn assert_startup_fails(dir: &Path, options: &[&str], message: &[&str]) {
     let mut command = Command::new("timeout");
     command
         .arg("20")
@@ -37,8 +37,8 @@ fn assert_startup_fails(dir: &Path, options: &[&str], words: &[&str]) {
         .arg(dir)
         .args(options);
     let ended = command.output().unwrap();
-    let said = String::from_utf8_lossy(&ended.stderr);
-    assert!(words.iter().all(|word| said.contains(word)) && ended.status.code() == Some(1), "{said}");
+    let output = String::from_utf8_lossy(&ended.stderr);
+    assert!(message.iter().all(|word| output.contains(word)) && ended.status.code() == Some(1), "{output}");
 }
 
 /// Fetches a snapshot from a port with `redis-cli --rdb`, into `dump.rdb` in `dir`.
@@ -183,7 +183,7 @@ fn copied_files_with_ambiguous_timestamps_are_rejected() {
 fn corruption_and_unsupported_features_abort_import() {
     let folder = TestDir::new("redis");
     let dir = folder.path();
-    for (name, bytes, words) in [
+    for (name, bytes, message) in [
         (
             "dump.rdb",
             &b"REDIS0014\xfe\x02\x1c\x05seats\x00"[..],
@@ -200,7 +200,7 @@ fn corruption_and_unsupported_features_abort_import() {
         ("appendonlydir/other.aof.1.base.rdb", b"REDIS0010", "appendfilename setting"),
     ] {
         fs::write(dir.join(name), bytes).unwrap();
-        assert_startup_fails(dir, &[], &[name, words]);
+        assert_startup_fails(dir, &[], &[name, message]);
         fs::remove_file(dir.join(name)).unwrap();
     }
     let server = TestServer::start(&["--appendonly", "yes", "--dir", dir.to_str().unwrap()]);

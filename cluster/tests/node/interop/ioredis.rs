@@ -14,15 +14,15 @@ fn run(script: &str) -> String {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(1).port().to_string();
     let ran = Command::new("node").args([script, &port]).current_dir(&folder).output().unwrap();
-    let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.success(), "{said}");
-    said
+    let output = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.success(), "{output}");
+    output
 }
 
 #[test]
 fn passes_smoke_test() {
-    let said = run("round.mjs");
-    assert!(said.contains("all well"), "{said}");
+    let output = run("round.mjs");
+    assert!(output.contains("all well"), "{output}");
 }
 
 #[test]

@@ -70,9 +70,9 @@ fn migrate(from: &mut RawClient, port: u16) {
         from.call(&["SELECT", database]);
         let keys =
             from.call(&["KEYS", "*"]).items.into_iter().map(|key| String::from_utf8(key.text).unwrap());
-        let words =
+        let argv =
             ["MIGRATE", "127.0.0.1", &port.to_string(), "", database, "20000", "KEYS"].map(str::to_owned);
-        assert_eq!(format!("{:?}", from.call(&words.into_iter().chain(keys).collect::<Vec<_>>())), "+OK");
+        assert_eq!(format!("{:?}", from.call(&argv.into_iter().chain(keys).collect::<Vec<_>>())), "+OK");
         assert_eq!(from.cmd("DBSIZE"), ":0");
     }
 }
@@ -121,11 +121,11 @@ fn migration_never_drops_field_expiry() {
     }
     assert_same(&describe_keys(&mut ours), &before);
     theirs.cmd("FLUSHALL");
-    let said = ours.cmd(&format!("MIGRATE 127.0.0.1 {} few 0 20000", redis.port()));
+    let reply = ours.cmd(&format!("MIGRATE 127.0.0.1 {} few 0 20000", redis.port()));
     if is_valkey() {
-        assert_eq!((&*said, &describe_keys(&mut theirs)["0 few"]), ("+OK", &before["0 few"]));
+        assert_eq!((&*reply, &describe_keys(&mut theirs)["0 few"]), ("+OK", &before["0 few"]));
     } else {
-        assert!(said.contains("payload version"), "{said}");
+        assert!(reply.contains("payload version"), "{reply}");
         assert_same(&describe_keys(&mut ours), &before);
     }
 }
@@ -139,8 +139,8 @@ fn nonportable_stream_is_exported_in_valkey_format() {
     let before = describe_keys(&mut theirs);
     assert_eq!(restore(&mut ours, b"odd", &theirs.call(&["DUMP", "odd"]).text), "+OK");
     assert_same(&describe_keys(&mut ours), &before);
-    let said = restore(&mut theirs, b"odd", &ours.call(&["DUMP", "odd"]).text);
-    assert!(said.contains(if is_valkey() { "+OK" } else { "payload version" }), "{said}");
+    let reply = restore(&mut theirs, b"odd", &ours.call(&["DUMP", "odd"]).text);
+    assert!(reply.contains(if is_valkey() { "+OK" } else { "payload version" }), "{reply}");
     assert_same(&describe_keys(&mut theirs), &before);
 }
 
@@ -157,8 +157,8 @@ fn reads_older_and_newer_encodings() {
         }
     }
     for (version, body, columns) in rows(REFUSED) {
-        let said = restore(&mut clients[0], b"k", &with_footer(version, &body));
-        assert!(said.starts_with("-ERR") && said.contains(columns[0]), "{columns:?}: {said}");
+        let reply = restore(&mut clients[0], b"k", &with_footer(version, &body));
+        assert!(reply.starts_with("-ERR") && reply.contains(columns[0]), "{columns:?}: {reply}");
     }
 }
 

@@ -44,8 +44,8 @@ fn passes_smoke_test() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(1).port().to_string();
     let ran = Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).output().unwrap();
-    let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.success() && said.contains("all well"), "{said}");
+    let output = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.success() && output.contains("all well"), "{output}");
 }
 
 const PLAIN: &str = r#"
@@ -92,7 +92,8 @@ fn passes_smoke_test_without_cluster_mode() {
     for (first, other) in [(0, 1), (3, 2)] {
         let ports = [first, other].map(|index: usize| cluster.node(index).port().to_string());
         let ran = Command::new("/usr/bin/python3").args(["-c", PLAIN]).args(&ports).output().unwrap();
-        let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success() && said.contains("all well"), "{said}");
+        let output =
+            String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
+        assert!(ran.status.success() && output.contains("all well"), "{output}");
     }
 }

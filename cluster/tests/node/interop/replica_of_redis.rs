@@ -27,8 +27,8 @@ fn field(client: &mut RawClient, name: &str) -> String {
 /// Waits until a node has caught up, by comparing replication offsets as an operator would.
 fn wait_for_catch_up(theirs: &mut RawClient, server: &TestServer) {
     wait::until("the node has caught up", || {
-        let trouble = server.info("replication", "master_link_trouble");
-        assert!(!trouble.contains("stopped"), "{trouble}");
+        let last_error = server.info("replication", "master_link_trouble");
+        assert!(!last_error.contains("stopped"), "{last_error}");
         server.info("replication", "master_link_status") == "up"
             && server.info("replication", "master_replid") == field(theirs, "master_replid")
             && server.info("replication", "slave_repl_offset") == field(theirs, "master_repl_offset")
@@ -36,10 +36,10 @@ fn wait_for_catch_up(theirs: &mut RawClient, server: &TestServer) {
 }
 
 /// Returns false for requests that would flush all keys or block.
-fn is_safe_for_workload(words: &[Vec<u8>]) -> bool {
-    let name = words[0].to_ascii_lowercase();
+fn is_safe_for_workload(argv: &[Vec<u8>]) -> bool {
+    let name = argv[0].to_ascii_lowercase();
     // Newer servers truncate the LSET index to 32 bits. Our node rejects that index and stops replicating.
-    let is_cut = name == b"lset" && words.get(2).is_some_and(|index| index.len() > 9);
+    let is_cut = name == b"lset" && argv.get(2).is_some_and(|index| index.len() > 9);
     !is_cut && !["flush", "bl", "br", "bz", "xread"].iter().any(|start| name.starts_with(start.as_bytes()))
 }
 
@@ -79,8 +79,8 @@ fn node_replicates_from_redis_and_takes_over_under_load() {
         let mut generators = [strings::TEMPLATES, collections::TEMPLATES].map(|it| Generator::new(seed, it));
         while !operator.is_finished() {
             for generator in &mut generators {
-                let commands = std::iter::repeat_with(|| generator.command())
-                    .filter(|words| is_safe_for_workload(words));
+                let commands =
+                    std::iter::repeat_with(|| generator.command()).filter(|argv| is_safe_for_workload(argv));
                 client.call_all(&commands.take(20).collect::<Vec<_>>());
             }
             run(

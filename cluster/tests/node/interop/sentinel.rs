@@ -28,13 +28,12 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
 
     let rules =
         format!("sentinel monitor ours 127.0.0.1 {port} 1\nsentinel down-after-milliseconds ours 500\n");
-    let words =
+    let argv =
         [file("sentinel", format!("port {sentinel_port}\nbind 127.0.0.1\n{rules}")), "--sentinel".into()];
     let sentinel =
-        Process::spawn(&binary::installed_binary("redis-server"), &words, &folder.path().join("watch"));
-    let say =
-        |port, words: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(words)?.to_string());
-    let says = |port, words: &[&str], part: &str| say(port, words).is_some_and(|said| said.contains(part));
+        Process::spawn(&binary::installed_binary("redis-server"), &argv, &folder.path().join("watch"));
+    let say = |port, argv: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(argv)?.to_string());
+    let says = |port, argv: &[&str], part: &str| say(port, argv).is_some_and(|reply| reply.contains(part));
     wait::until("Sentinel has discovered the replica", || {
         let replicas = BlockingConnection::try_connect(sentinel_port)
             .map(|mut it| it.call(&["SENTINEL", "REPLICAS", "ours"]));

@@ -34,7 +34,7 @@ fn only_reads_count_as_hits_or_misses() {
         let node = TestNode::start_in(program, folder.path(), &[]);
         let mut client = RawClient::connect(node.port(), false);
         let lines = commands.split(['|', '\n']).map(str::trim).filter(|line| !line.is_empty());
-        let told = lines.map(|line| {
+        let reported = lines.map(|line| {
             client.cmd("CONFIG RESETSTAT");
             client.cmd(line);
             let info = client.call(&["INFO", "stats"]);
@@ -43,7 +43,7 @@ fn only_reads_count_as_hits_or_misses() {
                 text.lines().filter(|line| line.starts_with("keyspace_")).map(str::to_owned).collect();
             format!("{line}: {counts:?}")
         });
-        told.collect::<Vec<_>>()
+        reported.collect::<Vec<_>>()
     });
     let differences: Vec<_> = ours.iter().zip(&redis).filter(|(ours, redis)| ours != redis).collect();
     assert!(ours.len() > 50 && differences.is_empty(), "{differences:#?}");
@@ -105,11 +105,11 @@ fn resetstat_resets_counters() {
 /// The requests in the slow log, oldest first.
 fn slow_log_requests(client: &mut RawClient) -> Vec<String> {
     let entries = client.call(&["SLOWLOG", "GET", "-1"]).items;
-    let words = |entry: &crate::support::raw::RawFrame| {
-        let words = entry.items[3].items.iter().map(|word| String::from_utf8_lossy(&word.text).into_owned());
-        words.collect::<Vec<_>>().join(" ")
+    let argv = |entry: &crate::support::raw::RawFrame| {
+        let argv = entry.items[3].items.iter().map(|word| String::from_utf8_lossy(&word.text).into_owned());
+        argv.collect::<Vec<_>>().join(" ")
     };
-    entries.iter().rev().map(words).collect()
+    entries.iter().rev().map(argv).collect()
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn slow_log_records_every_command_when_threshold_is_zero() {
     let slow = slow_log_requests(&mut client);
     let expected = ["AUTH (redacted)", "SET a 1", "SET b 2", "GET a", "GET b", "MULTI", "INCR a", "INCR b"];
     assert_eq!(slow[..expected.len()], expected);
-    assert!(!slow.iter().any(|words| words.contains("secret") || words.contains("other")), "{slow:?}");
+    assert!(!slow.iter().any(|argv| argv.contains("secret") || argv.contains("other")), "{slow:?}");
 }
 
 #[test]

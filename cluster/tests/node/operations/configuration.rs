@@ -126,7 +126,7 @@ fn every_redis_setting_is_accepted_and_readable() {
 
 #[test]
 fn startup_error_for_invalid_config_includes_location_and_reason() {
-    for (options, said) in [
+    for (options, expected) in [
         (&["--nosuch", "1"][..], ">>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
         (&["--maxmemory", "lots"], ">>> 'maxmemory \"lots\"': argument must be a memory value"),
         (&["--appendonly", "maybe"], ">>> 'appendonly \"maybe\"': argument must be 'yes' or 'no'"),
@@ -143,7 +143,7 @@ fn startup_error_for_invalid_config_includes_location_and_reason() {
     ] {
         let output = run_to_exit(options);
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(!output.status.success() && text.contains(said), "{options:?}: {text}");
+        assert!(!output.status.success() && text.contains(expected), "{options:?}: {text}");
         assert!(!text.contains("panicked"), "{text}");
     }
     let folder = TestDir::new("file");
@@ -161,13 +161,13 @@ fn startup_error_for_invalid_config_includes_location_and_reason() {
 
 #[test]
 fn help_and_version_are_printed() {
-    for (words, begin) in [
+    for (argv, begin) in [
         (&["--help"][..], "rustidocs-node: a Redis-compatible cluster node"),
         (&["local", "--help"], "usage: rustidocs-node local"),
         (&["rebalance", "--help"], "usage: rustidocs-node rebalance"),
         (&["--version"], "rustidocs-node "),
     ] {
-        let output = Command::new(binary::workspace_binary(binary::NODE)).args(words).output().unwrap();
+        let output = Command::new(binary::workspace_binary(binary::NODE)).args(argv).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(output.status.success() && text.starts_with(begin) && output.stderr.is_empty(), "{text}");
     }

@@ -12,7 +12,7 @@ fn monitor_output(node: &TestNode, requests: &[Vec<&[u8]>]) -> Vec<String> {
     let (mut monitor, mut client) =
         (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
     assert_eq!(monitor.cmd("MONITOR"), "+OK");
-    requests.iter().for_each(|words| drop(client.call(words)));
+    requests.iter().for_each(|argv| drop(client.call(argv)));
     client.cmd("ECHO end");
     let lines = std::iter::repeat_with(|| String::from_utf8(monitor.read().text).unwrap());
     let lines = lines.take_while(|line| !line.ends_with("\"end\"")).map(|line| {

@@ -193,8 +193,8 @@ fn non_default_value(SettingSpec(name, kind, default, ..): &SettingSpec) -> Vec<
         SettingKind::Bool => vec!["yes"],
         SettingKind::Int(..) | SettingKind::Memory(_) if *default == "7" => vec!["8"],
         SettingKind::Int(..) | SettingKind::Memory(_) => vec!["7"],
-        SettingKind::OneOf(words) => words.iter().copied().filter(|word| word != default).take(1).collect(),
-        SettingKind::Words(_) if *name == "oom-score-adj-values" => vec!["1", "2", "3"],
+        SettingKind::OneOf(values) => values.iter().copied().filter(|word| word != default).take(1).collect(),
+        SettingKind::List(_) if *name == "oom-score-adj-values" => vec!["1", "2", "3"],
         _ => vec!["other"],
     }
 }
@@ -349,14 +349,14 @@ fn notifies_service_manager_when_ready() {
     let mut command = Command::new(binary::workspace_binary(binary::NODE));
     command.env("NOTIFY_SOCKET", &socket).args(["--supervised", "systemd", "--port", &port, "--dir"]);
     let mut node = command.arg(folder.path()).stdout(std::process::Stdio::null()).spawn().unwrap();
-    let told = || {
+    let reported = || {
         let mut bytes = [0; 100];
         let length = manager.recv(&mut bytes).unwrap();
         String::from_utf8_lossy(&bytes[..length]).into_owned()
     };
-    assert_eq!(told(), "READY=1");
+    assert_eq!(reported(), "READY=1");
     RawClient::connect(port.parse().unwrap(), false).send(&["SHUTDOWN"]);
-    assert_eq!(told(), "STOPPING=1");
+    assert_eq!(reported(), "STOPPING=1");
     assert!(node.wait().unwrap().success());
 }
 
@@ -406,8 +406,8 @@ fn settings_control_file_names_and_thread_count() {
 fn debug_command_is_available_only_when_enabled() {
     for (value, begin) in [("no", "-ERR DEBUG command not allowed"), ("local", "+OK"), ("yes", "+OK")] {
         let server = TestServer::start(&["--enable-debug-command", value]);
-        let said = server.connect().cmd("DEBUG SLEEP 0");
-        assert!(said.starts_with(begin), "{value}: {said}");
+        let reply = server.connect().cmd("DEBUG SLEEP 0");
+        assert!(reply.starts_with(begin), "{value}: {reply}");
     }
 }
 
@@ -430,11 +430,11 @@ fn lfu_counter_growth_is_configurable() {
         let mut client = server.connect();
         client.cmd("SET k v");
         (0..200).for_each(|_| drop(client.cmd("GET k")));
-        let told = client.cmd("OBJECT FREQ k");
+        let reported = client.cmd("OBJECT FREQ k");
         // The frequency decays once an hour or never, so not during a test.
         assert_eq!(client.cmd("CONFIG SET lfu-decay-time 0"), "+OK");
-        assert_eq!(client.cmd("OBJECT FREQ k"), told);
-        told[1..].parse::<u64>().unwrap()
+        assert_eq!(client.cmd("OBJECT FREQ k"), reported);
+        reported[1..].parse::<u64>().unwrap()
     };
     assert!(frequency("0") > 2 * frequency("100"));
 }

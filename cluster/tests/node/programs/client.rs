@@ -43,13 +43,13 @@ impl ClientProcess {
     }
 
     /// Waits until the client prints this text.
-    pub(super) fn wait_for(&mut self, words: &str) {
+    pub(super) fn wait_for(&mut self, message: &str) {
         loop {
             let is_running = self.process.is_running();
-            if self.process.log().contains(words) {
+            if self.process.log().contains(message) {
                 return;
             }
-            assert!(is_running, "the program exited before printing {words:?}");
+            assert!(is_running, "the program exited before printing {message:?}");
             thread::sleep(Duration::from_millis(20));
         }
     }

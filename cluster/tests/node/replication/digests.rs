@@ -186,10 +186,10 @@ fn digest_comparison_has_no_false_positives_under_mixed_load() {
                 let mut generator = Generator::new(seed.wrapping_add(number as u64), templates);
                 let mut count = 0_u64;
                 while !stop.load(Ordering::Relaxed) {
-                    let words = generator.command();
+                    let argv = generator.command();
                     count += 1;
-                    if !words[0].eq_ignore_ascii_case(b"flushall") || count.is_multiple_of(50) {
-                        client.call(&words);
+                    if !argv[0].eq_ignore_ascii_case(b"flushall") || count.is_multiple_of(50) {
+                        client.call(&argv);
                     }
                 }
             });

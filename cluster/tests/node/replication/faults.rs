@@ -38,13 +38,13 @@ fn invalid_data_from_primary_has_no_effect() {
     let server = primary();
     let mut client = server.connect();
     client.cmd("SET kept 1");
-    for (said, trouble) in nonsense {
+    for (expected, last_error) in nonsense {
         let (mut link, _listener) = attach_to_fake_primary(&server);
-        std::io::Write::write_all(&mut link, &said).unwrap();
+        std::io::Write::write_all(&mut link, &expected).unwrap();
         wait::until("the link error is reported", || {
-            server.info("replication", "master_link_trouble").contains(trouble)
+            server.info("replication", "master_link_trouble").contains(last_error)
         });
-        assert_eq!(client.cmd("GET kept"), "$1", "{trouble}");
+        assert_eq!(client.cmd("GET kept"), "$1", "{last_error}");
         assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
         wait::until("the node accepts writes", || {
             // A write during the role change may get no reply and lose its connection.
@@ -77,7 +77,7 @@ fn records_before_a_mismatch_are_still_applied() {
     let record_3 = record(record_1.len() as u64, &third);
     let records = |range: u8, record: &[u8]| frame(2, &[&[range][..], record].concat());
     let history = format!("rustidocs history 1\ncrc {:08x}\n", crc32fast::hash(b"rustidocs history 1\n"));
-    let said = [
+    let expected = [
         b"+SYNC\r\n".to_vec(),
         frame(1, &[&[0; 128][..], &[0; 16], history.as_bytes()].concat()),
         // Sent in one write so they all arrive together.
@@ -89,7 +89,7 @@ fn records_before_a_mismatch_are_still_applied() {
     ];
     let mut server = primary();
     let (mut link, listener) = attach_to_fake_primary(&server);
-    std::io::Write::write_all(&mut link, &said.concat()).unwrap();
+    std::io::Write::write_all(&mut link, &expected.concat()).unwrap();
     wait::until("the link error is reported", || {
         server.info("replication", "master_link_trouble").contains("range 2")
     });
@@ -115,7 +115,7 @@ fn misbehaving_replica_is_disconnected_without_affecting_others() {
     let zeros = ["0"; 16].join(" ");
     let nonsense: [&[u8]; 4] =
         [b"PING\r\n", &[7, 0xff, 0xff, 0xff, 0xff], &frame(7, b"short"), &frame(9, &[0; 24])];
-    for said in nonsense {
+    for expected in nonsense {
         let mut bad = primary.connect();
         assert_eq!(
             format!("{:?}", bad.call(&["REPLSYNC", "7", "1", &history, &zeros, "-", "-", "-1", "0"])),
@@ -124,7 +124,7 @@ fn misbehaving_replica_is_disconnected_without_affecting_others() {
         wait::until("the faulty replica is connected", || {
             primary.info_number("replication", "connected_slaves") == 2
         });
-        bad.send_bytes(said);
+        bad.send_bytes(expected);
         wait::until("the faulty replica is disconnected", || {
             primary.info_number("replication", "connected_slaves") == 1
         });

@@ -57,7 +57,7 @@ fn random_commands(server: &TestServer, seed: u64) {
     for templates in [strings::TEMPLATES, collections::TEMPLATES] {
         let mut generator = Generator::new(seed, templates);
         let commands = std::iter::repeat_with(|| generator.command()).take(COMMANDS);
-        let commands = commands.filter(|words| !words[0].eq_ignore_ascii_case(b"flushall"));
+        let commands = commands.filter(|argv| !argv[0].eq_ignore_ascii_case(b"flushall"));
         client.call_all(&commands.collect::<Vec<_>>());
     }
 }
@@ -453,16 +453,16 @@ fn incompatible_setup_is_rejected_with_clear_error() {
     ] {
         assert_eq!(client.cmd(&line), answer, "{line}");
     }
-    let words = |version: &str, port: &str, history: &str, ends: &str| {
-        let words = ["REPLSYNC", version, port, history, ends, "-", "-", "-1", "0"];
-        words.map(str::to_owned)
+    let argv = |version: &str, port: &str, history: &str, ends: &str| {
+        let argv = ["REPLSYNC", version, port, history, ends, "-", "-", "-1", "0"];
+        argv.map(str::to_owned)
     };
-    for (words, answer) in [
-        (words("99", "1", "", &zeros), "-ERR this node only supports REPLSYNC version 7"),
-        (words("7", "70000", "", &zeros), "-ERR invalid port"),
-        (words("7", "1", "nonsense", &zeros), "-ERR invalid log history: invalid header line"),
+    for (argv, answer) in [
+        (argv("99", "1", "", &zeros), "-ERR this node only supports REPLSYNC version 7"),
+        (argv("7", "70000", "", &zeros), "-ERR invalid port"),
+        (argv("7", "1", "nonsense", &zeros), "-ERR invalid log history: invalid header line"),
     ] {
-        assert_eq!(format!("{:?}", client.call(&words)), answer);
+        assert_eq!(format!("{:?}", client.call(&argv)), answer);
     }
     // Replicas do not work without a log either.
     let without = TestServer::start(&[]);

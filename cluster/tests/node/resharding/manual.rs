@@ -31,22 +31,22 @@ struct Transcript<'c> {
     cluster: &'c Cluster,
     wires: Vec<BlockingConnection>,
     ids: Vec<String>,
-    said: Vec<String>,
+    replies: Vec<String>,
 }
 
 impl<'c> Transcript<'c> {
     fn begin(cluster: &'c Cluster) -> Transcript<'c> {
         let mut wires: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
         let ids = wires.iter_mut().map(id).collect();
-        Transcript { cluster, wires, ids, said: Vec::new() }
+        Transcript { cluster, wires, ids, replies: Vec::new() }
     }
 
     /// Sends a command to a node. `ID0` and `PORT0` expand to the first node's id and port.
     fn send(&mut self, node: usize, line: &str) {
-        let words: Vec<String> = line.split(' ').map(|word| self.expand(word)).collect();
-        let answer = format!("{:?}", self.wires[node].call(&words));
+        let argv: Vec<String> = line.split(' ').map(|word| self.expand(word)).collect();
+        let answer = format!("{:?}", self.wires[node].call(&argv));
         let answer = self.normalize(&answer);
-        self.said.push(format!("{node}> {line}: {answer}"));
+        self.replies.push(format!("{node}> {line}: {answer}"));
     }
 
     fn expand(&self, word: &str) -> String {
@@ -76,7 +76,7 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     let line = |line: &str| line.replace("{t}", &format!("{{{tag}}}")).replace('#', &slot.to_string());
     let mut waiting = cluster.node(0).connect();
     waiting.send(&["BLPOP", &line("{t}queue"), "0"]);
-    for (node, words) in [
+    for (node, argv) in [
         // These commands are invalid.
         (1, "CLUSTER SETSLOT # MIGRATING ID2"),
         (0, "CLUSTER SETSLOT # IMPORTING ID1"),
@@ -150,8 +150,8 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
         (0, "ASKING"),
         (0, "GET {t}a"),
     ] {
-        talk.send(node, &line(words));
-        if (node, words) == (0, "CLUSTER SETSLOT # NODE ID1") && talk.said.last().unwrap().contains("OK") {
+        talk.send(node, &line(argv));
+        if (node, argv) == (0, "CLUSTER SETSLOT # NODE ID1") && talk.replies.last().unwrap().contains("OK") {
             // The old owner keeps redirecting requests key by key until it receives the new owner's claim to
             // the slot.
             wait::until("the claim has propagated", || {
@@ -161,14 +161,14 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     }
     let soon = line("{t}soon");
     let left = talk.wires[1].call(&["PTTL", &soon]).as_int().unwrap_or_default();
-    talk.said.push(format!("a deadline moves along: {}", (90_000..=100_000).contains(&left)));
-    let sent_away = waiting.read().to_string();
-    talk.said.push(talk.normalize(&format!("BLPOP: {sent_away}")));
+    talk.replies.push(format!("a deadline moves along: {}", (90_000..=100_000).contains(&left)));
+    let redirected = waiting.read().to_string();
+    talk.replies.push(talk.normalize(&format!("BLPOP: {redirected}")));
     wait::until("the third node sees the new owner", || {
         let answer = talk.wires[2].call(&["GET", &soon]).to_string();
         talk.normalize(&answer).contains("NODE1")
     });
-    talk.said
+    talk.replies
 }
 
 #[test]
@@ -328,12 +328,12 @@ fn migrated_key_survives_crash_of_either_node() {
 /// waits for the `allowed` callback to return and then sends the reply given in `kept`.
 fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
     let (mut connection, _) = listener.accept().unwrap();
-    let mut heard = Vec::new();
-    while !heard.windows(7).any(|word| word == b"WAITAOF") {
+    let mut received = Vec::new();
+    while !received.windows(7).any(|word| word == b"WAITAOF") {
         let mut some = [0; 1024];
         let read = connection.read(&mut some).unwrap();
         assert!(read > 0, "the source checks that the key was stored");
-        heard.extend_from_slice(&some[..read]);
+        received.extend_from_slice(&some[..read]);
     }
     connection.write_all(b"+OK\r\n").unwrap();
     allowed();
@@ -388,18 +388,18 @@ fn key_stays_on_source_if_target_cannot_confirm_durability() {
     assert!(source.call(&["SET", &tag, "1"]).is_ok());
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
-    for (said, goes) in [
+    for (replies, goes) in [
         ("-ERR the store no longer accepts writes", false),
         ("-ERR this node stopped being the primary after the write was sent", false),
         ("*2\r\n:0\r\n:0", false),
         ("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.", true),
     ] {
         std::thread::scope(|scope| {
-            scope.spawn(|| fake_target(&listener, said, || {}));
+            scope.spawn(|| fake_target(&listener, replies, || {}));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &tag, "0", "5000"]);
-            assert_eq!(answer.is_ok(), goes, "{said}: {answer}");
+            assert_eq!(answer.is_ok(), goes, "{replies}: {answer}");
         });
-        assert_eq!(source.call(&["EXISTS", &tag]).as_int(), Some(i64::from(!goes)), "{said}");
+        assert_eq!(source.call(&["EXISTS", &tag]).as_int(), Some(i64::from(!goes)), "{replies}");
     }
 }
 

@@ -16,16 +16,19 @@ use crate::clustering::failure_modes::wait_in_sync;
 use crate::resharding::manual::id;
 
 /// Runs `redis-cli --cluster …`. Returns whether it succeeded, and its output.
-fn redis_cli(words: &[&str]) -> (bool, String) {
-    let ran =
-        Process::new(binary::installed_binary("redis-cli")).arg("--cluster").args(words).output().unwrap();
+fn redis_cli(arguments: &[&str]) -> (bool, String) {
+    let ran = Process::new(binary::installed_binary("redis-cli"))
+        .arg("--cluster")
+        .args(arguments)
+        .output()
+        .unwrap();
     let text = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
     (ran.status.success(), text.into_owned())
 }
 
-fn run(words: &[&str]) -> String {
-    let (succeeded, text) = redis_cli(words);
-    assert!(succeeded, "{words:?}: {text}");
+fn run(arguments: &[&str]) -> String {
+    let (succeeded, text) = redis_cli(arguments);
+    assert!(succeeded, "{arguments:?}: {text}");
     text
 }
 

@@ -205,8 +205,8 @@ fn slot_cannot_be_migrated_manually_during_streamed_migration() {
     // The new owner is unresponsive, so the migration stays unfinished.
     cluster.node(1).process().expect("the node is running").pause();
     assert!(source.call(&["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "9", "NODE", &to_id]).is_ok());
-    for words in [["MIGRATING", &to_id], ["NODE", &to_id]] {
-        let answer = source.call(&["CLUSTER", "SETSLOT", "5", words[0], words[1]]);
+    for argv in [["MIGRATING", &to_id], ["NODE", &to_id]] {
+        let answer = source.call(&["CLUSTER", "SETSLOT", "5", argv[0], argv[1]]);
         let error = answer.as_error().map(ToString::to_string);
         assert_eq!(error.as_deref(), Some("ERR Slot 5 is already being migrated"));
     }

@@ -269,13 +269,13 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
     let (port, proxy) = limiting_proxy(to, 1 << 20);
     is_at(port);
     migrate(from, "0 1000", to);
-    let sent = |told: &BTreeMap<String, String>| told["slots_sent"].parse::<u64>().unwrap();
+    let sent = |reported: &BTreeMap<String, String>| reported["slots_sent"].parse::<u64>().unwrap();
     wait::until("some keys arrive", || dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0);
-    let told = last_migration(from);
-    let names =
-        ["operation", "slot_ranges", "source_node", "target_node", "state"].map(|name| told[name].as_str());
+    let reported = last_migration(from);
+    let names = ["operation", "slot_ranges", "source_node", "target_node", "state"]
+        .map(|name| reported[name].as_str());
     assert_eq!(names, ["EXPORT", "0-1000", &id(from), &id(to), "snapshotting"]);
-    assert!(sent(&told) < 1_001, "{told:?}");
+    assert!(sent(&reported) < 1_001, "{reported:?}");
     assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
     wait::until("the migration is canceled", || state(from) == "cancelled");
     drop(proxy);
@@ -338,8 +338,8 @@ fn invalid_migration_is_rejected_without_side_effects() {
 fn rebalance(cluster: &Cluster, more: &[&str]) -> (bool, String) {
     let args = ["rebalance", "--cluster", &cluster.node(0).address()];
     let output = Command::new(binary::workspace_binary(binary::NODE)).args(args).args(more).output().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.success(), String::from_utf8(said).unwrap())
+    let printed = [output.stdout, output.stderr].concat();
+    (output.status.success(), String::from_utf8(printed).unwrap())
 }
 
 /// Number of slots each node owns, according to the first node.
@@ -368,21 +368,21 @@ fn rebalance_can_add_and_drain_nodes() {
     assert_eq!(rebalance(&cluster, &[]), (true, "3 primaries, already balanced: nothing to move\n".into()));
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
     let address = cluster.node(new).address();
-    let (planned, said) = rebalance(&cluster, &["--add", &address, "--plan"]);
-    assert!(planned && said.contains("4 primaries, 4096 of 16384 slots to move:"), "{said}");
+    let (planned, output) = rebalance(&cluster, &["--add", &address, "--plan"]);
+    assert!(planned && output.contains("4 primaries, 4096 of 16384 slots to move:"), "{output}");
     assert_eq!(slot_counts(&cluster)[new], 0, "a dry run moves no slots");
     let known = dial(cluster.node(new)).call(&["CLUSTER", "NODES"]).text;
     assert_eq!(String::from_utf8_lossy(&known).lines().count(), 1, "a dry run adds no nodes");
-    let (moved, said) = rebalance(&cluster, &["--add", &address]);
-    assert!(moved && said.ends_with("4096 slots have moved\n"), "{said}");
-    let bar: Vec<&str> = said.lines().filter(|line| line.contains(" % ")).collect();
-    assert!(bar.len() >= 3 && bar.iter().all(|line| line.contains(" of 4096 slots  127.0.0.1:")), "{said}");
-    assert!(bar.last().is_some_and(|line| line.starts_with("100 %  4096 of")), "{said}");
+    let (moved, output) = rebalance(&cluster, &["--add", &address]);
+    assert!(moved && output.ends_with("4096 slots have moved\n"), "{output}");
+    let bar: Vec<&str> = output.lines().filter(|line| line.contains(" % ")).collect();
+    assert!(bar.len() >= 3 && bar.iter().all(|line| line.contains(" of 4096 slots  127.0.0.1:")), "{output}");
+    assert!(bar.last().is_some_and(|line| line.starts_with("100 %  4096 of")), "{output}");
     assert_eq!(slot_counts(&cluster), [4_096; 4]);
-    let (drained, said) = rebalance(&cluster, &["--drain", &cluster.node(1).address()]);
+    let (drained, output) = rebalance(&cluster, &["--drain", &cluster.node(1).address()]);
     let leaves =
         format!("{} no longer owns any slots and can be removed: CLUSTER FORGET", cluster.node(1).address());
-    assert!(drained && said.contains(&leaves), "{said}");
+    assert!(drained && output.contains(&leaves), "{output}");
     let mut slots = slot_counts(&cluster);
     slots.sort_unstable();
     assert_eq!(slots, [0, 5_461, 5_461, 5_462]);
@@ -390,14 +390,14 @@ fn rebalance_can_add_and_drain_nodes() {
         let owner = cluster.node(cluster.owner_of(key));
         assert_eq!(dial(owner).call(&["GET", key]).text, key.as_bytes());
     }
-    let (refused, said) = rebalance(&cluster, &["--drain", "nobody"]);
-    assert!(!refused && said.ends_with("unknown primary nobody\n"), "{said}");
+    let (refused, output) = rebalance(&cluster, &["--drain", "nobody"]);
+    assert!(!refused && output.ends_with("unknown primary nobody\n"), "{output}");
     cluster.node_mut(2).kill();
     wait::until("the node is marked as failed", || {
         dial(cluster.node(0)).cmd("CLUSTER NODES").contains("master,fail")
     });
-    let (refused, said) = rebalance(&cluster, &[]);
-    assert!(!refused && said.contains("is not responding, so its slots cannot be migrated"), "{said}");
+    let (refused, output) = rebalance(&cluster, &[]);
+    assert!(!refused && output.contains("is not responding, so its slots cannot be migrated"), "{output}");
 }
 
 #[test]
@@ -418,7 +418,7 @@ fn interrupted_rebalance_keeps_its_progress() {
     cluster.node(new).process().unwrap().pause();
     run.interrupt();
     assert!(!run.wait().success());
-    let said = run.log();
+    let output = run.log();
     cluster.node(new).process().unwrap().resume();
     cluster.wait_until_healthy();
     let over = |node: usize| {
@@ -426,9 +426,9 @@ fn interrupted_rebalance_keeps_its_progress() {
     };
     wait::until("the running migrations finish", || over(0) && over(1));
     let moved = slot_counts(&cluster)[new];
-    assert!((1..5_461).contains(&moved), "{moved} {said}");
-    let (done, said) = rebalance(&cluster, &[]);
-    assert!(done && said.contains(&format!("of {} slots  ", 5_461 - moved)), "{moved} {said}");
+    assert!((1..5_461).contains(&moved), "{moved} {output}");
+    let (done, output) = rebalance(&cluster, &[]);
+    assert!(done && output.contains(&format!("of {} slots  ", 5_461 - moved)), "{moved} {output}");
     let mut slots = slot_counts(&cluster);
     slots.sort_unstable();
     assert_eq!(slots, [5_461, 5_461, 5_462]);
@@ -457,8 +457,8 @@ fn interrupted_rebalance_resumes_when_run_again() {
     wait::until("the migration is canceled", || states().contains(&"cancelled".to_owned()));
     cluster.node(new).process().unwrap().resume();
     cluster.wait_until_healthy();
-    let (moved, said) = rebalance(&cluster, &[]);
-    assert!(moved, "{said}");
+    let (moved, output) = rebalance(&cluster, &[]);
+    assert!(moved, "{output}");
     let mut slots = slot_counts(&cluster);
     slots.sort_unstable();
     assert_eq!(slots, [5_461, 5_461, 5_462]);
@@ -590,11 +590,11 @@ fn rebalance_waits_until_all_primaries_discover_the_new_node() {
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
     // The command queries the paused node, which is unaware of the new one.
     cluster.node(1).process().unwrap().pause();
-    let (refused, said) = rebalance(&cluster, &["--add", &cluster.node(new).address()]);
-    assert!(!refused && said.contains("is not responding, so its slots cannot be migrated"), "{said}");
-    assert!(!said.contains("slots to move"), "{said}");
+    let (refused, output) = rebalance(&cluster, &["--add", &cluster.node(new).address()]);
+    assert!(!refused && output.contains("is not responding, so its slots cannot be migrated"), "{output}");
+    assert!(!output.contains("slots to move"), "{output}");
     cluster.node(1).process().unwrap().resume();
     cluster.wait_until_healthy();
-    let (moved, said) = rebalance(&cluster, &[]);
-    assert!(moved && slot_counts(&cluster).iter().all(|slots| *slots >= 5_461), "{said}");
+    let (moved, output) = rebalance(&cluster, &[]);
+    assert!(moved && slot_counts(&cluster).iter().all(|slots| *slots >= 5_461), "{output}");
 }

@@ -61,8 +61,8 @@ impl RawClient {
     }
 
     /// Sends a request and reads its reply.
-    pub(crate) fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> RawFrame {
-        self.send(words);
+    pub(crate) fn call<A: AsRef<[u8]>>(&mut self, argv: &[A]) -> RawFrame {
+        self.send(argv);
         self.read()
     }
 
@@ -107,7 +107,7 @@ impl RawClient {
         let mut replies = vec![];
         for some in requests.chunks(TOGETHER) {
             let mut out = vec![];
-            some.iter().for_each(|words| write::request(&mut out, words.as_ref()));
+            some.iter().for_each(|argv| write::request(&mut out, argv.as_ref()));
             self.stream.get_mut().write_all(&out).expect("an open connection");
             replies.extend(some.iter().map(|_| self.read()));
         }
@@ -115,9 +115,9 @@ impl RawClient {
     }
 
     /// Sends a request.
-    pub(crate) fn send<A: AsRef<[u8]>>(&mut self, words: &[A]) {
+    pub(crate) fn send<A: AsRef<[u8]>>(&mut self, argv: &[A]) {
         let mut out = vec![];
-        write::request(&mut out, words);
+        write::request(&mut out, argv);
         self.stream.get_mut().write_all(&out).expect("an open connection");
     }
 

@@ -71,26 +71,27 @@ pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> 
             continue;
         }
         for (key, replies) in contents(client) {
-            let mut told = format!("{:?}", &replies[..2]);
+            let mut reported = format!("{:?}", &replies[..2]);
             match &replies[0].text[..] {
                 // Servers format scores differently.
                 b"zset" => replies[2].items.chunks(2).for_each(|pair| {
                     let score: f64 = String::from_utf8_lossy(&pair[1].text).parse().unwrap();
-                    told += &format!("{:?} {}", pair[0], score + 0.0);
+                    reported += &format!("{:?} {}", pair[0], score + 0.0);
                 }),
                 b"stream" => {
-                    told += &format!("{:?} {:?} {}", replies[2], replies[3], describe_groups(client, &key))
+                    reported +=
+                        &format!("{:?} {:?} {}", replies[2], replies[3], describe_groups(client, &key))
                 }
-                _ => told += &format!("{:?}", replies[2]),
+                _ => reported += &format!("{:?}", replies[2]),
             }
             if replies[0].text == b"hash" && has_expiring_fields {
                 let names: Vec<_> = replies[2].items.iter().step_by(2).map(|name| &name.text[..]).collect();
                 let count = names.len().to_string();
-                let words = [&[&b"HPEXPIRETIME"[..], &key, b"FIELDS", count.as_bytes()], &names[..]].concat();
-                let times = client.call(&words).items.into_iter().enumerate();
-                told.extend(times.filter(|(_, time)| time.text != b"-1").map(|time| format!("{time:?}")));
+                let argv = [&[&b"HPEXPIRETIME"[..], &key, b"FIELDS", count.as_bytes()], &names[..]].concat();
+                let times = client.call(&argv).items.into_iter().enumerate();
+                reported.extend(times.filter(|(_, time)| time.text != b"-1").map(|time| format!("{time:?}")));
             }
-            all.insert(format!("{database} {}", key.escape_ascii()), told);
+            all.insert(format!("{database} {}", key.escape_ascii()), reported);
         }
     }
     client.cmd("SELECT 0");
@@ -99,13 +100,14 @@ pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> 
 
 /// Describes a stream's groups: their positions, consumers and pending entries.
 fn describe_groups(client: &mut RawClient, key: &[u8]) -> String {
-    let mut told = String::new();
+    let mut reported = String::new();
     for group in client.call(&[b"XINFO", &b"GROUPS"[..], key]).items {
         let pending = client.call(&[&b"XPENDING"[..], key, &group.items[1].text, b"-", b"+", b"10000"]).items;
         let without_time = |entry: &RawFrame| format!("{:?}", [0, 1, 3].map(|index| &entry.items[index]));
-        told += &format!("{:?} {}", &group.items[..8], pending.iter().map(without_time).collect::<String>());
+        reported +=
+            &format!("{:?} {}", &group.items[..8], pending.iter().map(without_time).collect::<String>());
     }
-    told
+    reported
 }
 
 /// Asserts that two results of [`describe_keys`] are equal, reporting the first key that differs.

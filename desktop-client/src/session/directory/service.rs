@@ -195,8 +195,8 @@ fn parse_entry(answer: JsonResponse) -> Result<DocumentEntry, DirectoryError> {
         .ok_or_else(|| rejection(tr("This document can’t be opened in this version of RustiDocs.")))
 }
 
-fn rejection(words: &str) -> DirectoryError {
-    DirectoryError::Rejected(words.to_owned())
+fn rejection(message: &str) -> DirectoryError {
+    DirectoryError::Rejected(message.to_owned())
 }
 
 /// Returns the JSON body of a successful response.

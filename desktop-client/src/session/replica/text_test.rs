@@ -164,12 +164,12 @@ proptest! {
     #[test]
     fn windows_converge_regardless_of_update_order(steps in prop::collection::vec(step(), 1..80)) {
         let mut windows = [Window::new(1), Window::new(2), Window::new(3)];
-        let mut heard = [[0usize; 3]; 3];
-        let receive = |windows: &mut [Window; 3], heard: &mut [[usize; 3]; 3], me: usize| {
+        let mut received = [[0usize; 3]; 3];
+        let receive = |windows: &mut [Window; 3], received: &mut [[usize; 3]; 3], me: usize| {
             for other in (0..3).filter(|&other| other != me) {
-                let news = windows[other].sent[heard[me][other]..].to_vec();
-                heard[me][other] = windows[other].sent.len();
-                windows[me].receive(&news);
+                let delta = windows[other].sent[received[me][other]..].to_vec();
+                received[me][other] = windows[other].sent.len();
+                windows[me].receive(&delta);
             }
         };
         for (me, step) in steps {
@@ -183,12 +183,12 @@ proptest! {
                 Step::Delete(..) => {}
                 Step::Undo => windows[me].undo(),
                 Step::Redo => windows[me].redo(),
-                Step::Hear => receive(&mut windows, &mut heard, me),
+                Step::Hear => receive(&mut windows, &mut received, me),
             }
             prop_assert_eq!(windows[me].text(), windows[me].replica.text().to_string());
         }
         for _ in 0..2 {
-            (0..3).for_each(|me| receive(&mut windows, &mut heard, me));
+            (0..3).for_each(|me| receive(&mut windows, &mut received, me));
         }
         prop_assert_eq!(windows[0].text(), windows[1].text());
         prop_assert_eq!(windows[1].text(), windows[2].text());

@@ -372,11 +372,11 @@ impl Driver {
                 tr("Your changes couldn’t be saved.")
             };
             let name = &self.opening.document;
-            let words = match kind {
+            let message = match kind {
                 DocumentKind::Text => tr!("“{name}” is a text document. {kept}", name, kept),
                 DocumentKind::Sheet => tr!("“{name}” is a spreadsheet. {kept}", name, kept),
             };
-            self.notify_once(words.clone(), words);
+            self.notify_once(message.clone(), message);
         }
         if self.is_hidden {
             self.close_page(tr("This document was deleted."));
@@ -396,9 +396,9 @@ impl Driver {
     }
 
     /// Notifies the user of a rejection, without repeating the notice on every retry.
-    fn notify_once(&mut self, why: String, words: String) {
+    fn notify_once(&mut self, why: String, message: String) {
         if self.refused.as_ref() != Some(&why) && self.opening.id != 0 {
-            self.context.mailbox.notify(words);
+            self.context.mailbox.notify(message);
             self.refused = Some(why);
         }
     }
@@ -462,12 +462,12 @@ impl Driver {
             return;
         }
         let other_roots = self.room.other_roots.take(&self.room.document, self.now_ms());
-        self.context.mailbox.post_document(self.opening.id, |news| {
-            news.updates.extend(foreign);
-            news.other_roots = other_roots.or(news.other_roots.take());
-            news.ready |= ready;
-            news.status = Some(status);
-            news.peers = peers.or(news.peers.take());
+        self.context.mailbox.post_document(self.opening.id, |events| {
+            events.updates.extend(foreign);
+            events.other_roots = other_roots.or(events.other_roots.take());
+            events.ready |= ready;
+            events.status = Some(status);
+            events.peers = peers.or(events.peers.take());
         });
     }
 
@@ -502,8 +502,10 @@ impl Driver {
         }
     }
 
-    fn close_page(&self, words: &str) {
-        self.context.mailbox.post_document(self.opening.id, |news| news.closed = Some(words.to_owned()));
+    fn close_page(&self, message: &str) {
+        self.context
+            .mailbox
+            .post_document(self.opening.id, |events| events.closed = Some(message.to_owned()));
     }
 }
 

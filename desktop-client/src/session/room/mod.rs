@@ -48,7 +48,7 @@ pub struct Room {
     connection: ConnectionStatus,
     access: Access,
     /// Why the last connection attempt was rejected.
-    trouble: Option<String>,
+    last_error: Option<String>,
     connected: Option<ActiveConnection>,
     /// True if the server rejects the pending edits.
     refused: bool,
@@ -96,7 +96,7 @@ impl Room {
             saving: SaveTracker::default(),
             connection: ConnectionStatus::Connecting,
             access: Access::without_auth(),
-            trouble: None,
+            last_error: None,
             connected: None,
             refused: false,
             kept: true,
@@ -172,14 +172,14 @@ impl Room {
     pub fn on_connect(&mut self, access: Access) {
         self.pending.merge();
         self.presence.on_query();
-        self.trouble = None;
+        self.last_error = None;
         self.connected = Some(ActiveConnection::default());
         self.set_access(access);
     }
 
     /// Records that the server denied the user access. `why` is a full sentence.
     pub fn on_access_denied(&mut self, why: String) {
-        self.trouble = Some(why);
+        self.last_error = Some(why);
         self.set_access(Access { role: AccessRole::Read, links: false, ..self.access.clone() });
     }
 
@@ -187,7 +187,7 @@ impl Room {
     pub fn set_connection_error(&mut self, why: Option<String>) {
         // If access was denied, keep that status while the server is unavailable.
         if why.is_some() || self.can_write() {
-            self.trouble = why;
+            self.last_error = why;
         }
     }
 
@@ -221,11 +221,11 @@ impl Room {
             RoomInboundMessage::Rejected(_) => self.refused = !self.pending.is_empty(),
             RoomInboundMessage::Saved(number) => {
                 self.refused = false;
-                let news = self.pending.mark_saved_through(number);
-                if news {
+                let saved = self.pending.mark_saved_through(number);
+                if saved {
                     self.saving.record_ack(!self.pending.is_empty(), now_ms);
                 }
-                return news.then_some(number);
+                return saved.then_some(number);
             }
         }
         None
@@ -305,7 +305,7 @@ impl Room {
             kept: self.kept,
             is_unavailable: !self.ready && self.connection == ConnectionStatus::Offline,
             access: self.access.clone(),
-            trouble: self.trouble.clone(),
+            last_error: self.last_error.clone(),
         }
     }
 

@@ -115,11 +115,11 @@ fn edits_stay_queued_until_write_access_is_restored() {
     room.on_disconnect(1);
     room.set_connection_error(None);
     let status = room.status(NOW_MS);
-    assert_eq!(status.trouble.as_deref(), Some("This link was revoked. Ask for a new one."));
+    assert_eq!(status.last_error.as_deref(), Some("This link was revoked. Ask for a new one."));
     assert_eq!((status.unsaved, status.can_write()), (1, false));
     room.on_connect(writer);
     assert_eq!(sequence_numbers(&drain_messages(&mut room, 2)), [1]);
-    assert_eq!(room.status(NOW_MS).trouble, None);
+    assert_eq!(room.status(NOW_MS).last_error, None);
 }
 
 #[test]

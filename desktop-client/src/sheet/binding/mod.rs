@@ -55,7 +55,7 @@ use data::charts::Charts;
 use data::find::SearchState;
 use display::show::LoadedRegion;
 use editing::background::BackgroundJobs;
-use editing::typing::NO_RIGHT;
+use editing::typing::NO_PERMISSION;
 use formulas::assist::Suggestions;
 use formulas::pointing::PointedReference;
 pub(crate) use saving::SheetContent;
@@ -265,7 +265,7 @@ impl Binding {
     fn update_editable(self: &Rc<Self>) {
         let editable = self.may_edit.get() && !self.is_opening.get();
         if self.editable.replace(editable) && !editable && self.parts.editor.is_editing() {
-            self.show_message(tr(NO_RIGHT));
+            self.show_message(tr(NO_PERMISSION));
         }
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
@@ -305,8 +305,8 @@ impl Binding {
     }
 
     /// Shows a message to the user.
-    fn show_message(&self, words: impl Into<String>) {
-        (self.report)(BindingEvent::Message(words.into()));
+    fn show_message(&self, message: impl Into<String>) {
+        (self.report)(BindingEvent::Message(message.into()));
     }
 
     /// Calls `read` with the current sheet. Returns `None` if it no longer exists.

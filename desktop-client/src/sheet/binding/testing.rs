@@ -34,7 +34,7 @@ pub(super) struct SheetFixture {
     /// Ben's copy of the document.
     pub(super) ben: SheetDocument,
     /// Ben's edits that Ana has not received yet.
-    unheard: Vec<Bytes>,
+    undelivered: Vec<Bytes>,
     sent: SentCommands,
     notes: Rc<RefCell<Vec<BindingEvent>>>,
     window: gtk::Window,
@@ -77,7 +77,7 @@ impl SheetFixture {
         binding.set_editable(true);
         binding.attach_charts(&overlay);
         let ben = SheetDocument::new(BEN).expect("a document");
-        let fixture = SheetFixture { binding, ben, unheard: Vec::new(), sent, notes, window };
+        let fixture = SheetFixture { binding, ben, undelivered: Vec::new(), sent, notes, window };
         wait_for("the grid is visible", || fixture.binding.parts.grid.viewport().0.len() > 5);
         fixture
     }
@@ -163,7 +163,7 @@ impl SheetFixture {
         edit: impl FnOnce(&mut SheetDocument, &str) -> Result<SheetEdit, EditError>,
     ) {
         let edit = edit(&mut self.ben, FIRST_SHEET).expect("Ben's edit");
-        self.unheard.extend(edit.updates.into_iter().map(Bytes::from));
+        self.undelivered.extend(edit.updates.into_iter().map(Bytes::from));
     }
 
     /// Simulates Ben typing into a cell.
@@ -173,7 +173,7 @@ impl SheetFixture {
 
     /// Delivers Ben's edits to Ana.
     pub(super) fn sync_from_ben(&mut self) {
-        let updates = std::mem::take(&mut self.unheard);
+        let updates = std::mem::take(&mut self.undelivered);
         self.binding.receive(&updates);
     }
 
@@ -220,8 +220,8 @@ impl SheetFixture {
     /// Messages shown to Ana since the last call, such as rejection reasons.
     pub(super) fn take_messages(&self) -> Vec<String> {
         let notes = std::mem::take(&mut *self.notes.borrow_mut());
-        let words = |note| if let BindingEvent::Message(words) = note { Some(words) } else { None };
-        notes.into_iter().filter_map(words).collect()
+        let message = |note| if let BindingEvent::Message(message) = note { Some(message) } else { None };
+        notes.into_iter().filter_map(message).collect()
     }
 
     /// The active cell.

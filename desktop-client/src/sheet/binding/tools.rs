@@ -117,13 +117,13 @@ impl Binding {
     }
 
     fn prompt_link(self: &Rc<Self>) {
-        let words = [
+        let labels = [
             tr("Link"),
             tr("Enter a URL, or # followed by a cell reference. Ctrl+click opens the link."),
             tr("URL"),
             tr("_Apply"),
         ];
-        self.prompt(words, self.active_link().as_deref().unwrap_or("https://"), |binding, link| {
+        self.prompt(labels, self.active_link().as_deref().unwrap_or("https://"), |binding, link| {
             let link = Some(link).filter(|link| !link.is_empty());
             binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(link)));
         });
@@ -135,7 +135,7 @@ impl Binding {
             let (own, fill) =
                 (sheet.properties(), self.values.borrow().toolbar_state(sheet, self.selection().active).fill);
             let entry =
-                |words: &str, change| (words.to_owned(), ToolEvent::Sheet(sheet.id().clone(), change));
+                |labels: &str, change| (labels.to_owned(), ToolEvent::Sheet(sheet.id().clone(), change));
             let page = own.page;
             let mut entries = vec![
                 entry(

@@ -16,16 +16,16 @@ fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
     grid.update(|model| {
         (model.rows, model.cols) = (Axis::new(50, 26.0, []), Axis::new(10, 96.0, []));
     });
-    let said: Rc<RefCell<Vec<GridEvent>>> = Rc::default();
-    let saying = Rc::clone(&said);
+    let events: Rc<RefCell<Vec<GridEvent>>> = Rc::default();
+    let saying = Rc::clone(&events);
     grid.connect_event(move |event| saying.borrow_mut().push(event));
-    (grid, said)
+    (grid, events)
 }
 
 #[test]
 fn key_bindings_follow_spreadsheet_conventions() {
     run_on_display(|| {
-        let (grid, said) = grid();
+        let (grid, events) = grid();
         let (none, control, shift) =
             (ModifierType::empty(), ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK);
         let jump = GridEvent::Jump { direction: Direction::Down, extend: true };
@@ -53,24 +53,24 @@ fn key_bindings_follow_spreadsheet_conventions() {
                 !handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers),
                 "{key:?}"
             );
-            assert_eq!(said.borrow_mut().pop(), Some(event), "{key:?}");
+            assert_eq!(events.borrow_mut().pop(), Some(event), "{key:?}");
         }
         assert!(!handle_key(&grid, Key::Down, ModifierType::ALT_MASK), "the cell has no list");
         grid.update(|model| model.choosable = true);
         assert!(handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Choose));
+        assert_eq!(events.borrow_mut().pop(), Some(GridEvent::Choose));
         let selection = grid.read(|model| model.selection);
         assert!(handle_key(&grid, Key::space, shift) && handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
         let step = GridEvent::Action("moveDown");
-        assert_eq!(said.borrow_mut().pop(), Some(step));
+        assert_eq!(events.borrow_mut().pop(), Some(step));
         grid.select(selection);
-        said.borrow_mut().clear();
+        events.borrow_mut().clear();
         for (key, modifiers) in
             [(Key::f, control), (Key::Escape, none), (Key::a, ModifierType::ALT_MASK), (Key::Shift_L, none)]
         {
             assert!(!handle_key(&grid, key, modifiers), "{key:?} is handled by the window");
         }
-        assert_eq!(*said.borrow(), []);
+        assert_eq!(*events.borrow(), []);
         press(&grid, "Ctrl+a");
         let all = Selection { active: Position::default(), extent: Position { row: 49, col: 9 } };
         assert_eq!(grid.read(|model| model.selection), all);
@@ -129,7 +129,7 @@ fn press(grid: &Grid, chord: &str) {
 #[test]
 fn mouse_can_select_and_resize_cells() {
     run_on_display(|| {
-        let (grid, said) = grid();
+        let (grid, events) = grid();
         let header = grid.read(Model::header_width);
         let (x, y) = (header + 96.0 + 10.0, HEADER_HEIGHT + 2.0 * 26.0 + 5.0);
         let at = |row, col| Position { row, col };
@@ -139,11 +139,11 @@ fn mouse_can_select_and_resize_cells() {
         assert_eq!(grid.read(|model| model.selection), Selection { active: at(2, 1), extent: at(3, 2) });
         on_click(&grid, gtk::gdk::BUTTON_SECONDARY, 1, false, x, y);
         assert!(
-            matches!(said.borrow_mut().pop(), Some(GridEvent::Menu(GridPart::Cell(cell), ..)) if cell == at(2, 1))
+            matches!(events.borrow_mut().pop(), Some(GridEvent::Menu(GridPart::Cell(cell), ..)) if cell == at(2, 1))
         );
         assert!(!grid.read(|model| model.selection.is_single()), "the menu applies to the selection");
         on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 2, false, x, y);
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Edit(None)));
+        assert_eq!(events.borrow_mut().pop(), Some(GridEvent::Edit(None)));
         on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, 4.0);
         assert_eq!(grid.read(|model| model.selection), Selection { active: at(0, 1), extent: at(49, 1) });
         on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, 4.0, y);
@@ -151,8 +151,8 @@ fn mouse_can_select_and_resize_cells() {
 
         begin_drag(&grid, header + 96.0, 4.0);
         on_drag(&grid, header + 126.0, 4.0, 30.0, 0.0);
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), 126.0)));
+        assert_eq!(events.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), 126.0)));
         on_drag(&grid, header, 4.0, -300.0, 0.0);
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), LINE_MIN)));
+        assert_eq!(events.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), LINE_MIN)));
     });
 }

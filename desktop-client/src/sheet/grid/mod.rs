@@ -191,13 +191,13 @@ impl Grid {
     }
 
     /// Sets the grid's description for assistive technologies, which cannot access custom-drawn cells.
-    pub fn describe(&self, words: &str) {
-        if self.tooltip_text().as_deref() == Some(words) {
+    pub fn describe(&self, description: &str) {
+        if self.tooltip_text().as_deref() == Some(description) {
             return;
         }
         // GTK 4.8 uses the tooltip of a widget as its accessible description. The tooltip itself must not
         // appear.
-        self.set_tooltip_text(Some(words));
+        self.set_tooltip_text(Some(description));
         self.set_has_tooltip(false);
     }
 

@@ -26,7 +26,7 @@ const COLORS_IN_ROW: i32 = 5;
 /// A rule in the list.
 pub struct RuleItem {
     id: String,
-    words: String,
+    description: String,
     fill: Option<String>,
 }
 
@@ -39,9 +39,9 @@ struct Dialog {
 
 /// Returns descriptions of a sheet's rules.
 pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
-    let words = |stored: &StoredRule| RuleItem {
+    let description = |stored: &StoredRule| RuleItem {
         id: stored.id.to_string(),
-        words: format!(
+        description: format!(
             "{}: {} {}",
             stored.range.name(),
             name(stored.rule.test).to_lowercase(),
@@ -49,7 +49,7 @@ pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
         ),
         fill: stored.rule.swatch(),
     };
-    sheet.rules().iter().map(words).collect()
+    sheet.rules().iter().map(description).collect()
 }
 
 /// Opens the dialog. `ask` handles each change and returns the updated rule list, or `None` if a condition
@@ -150,13 +150,13 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
     }
     dialog.error.set_visible(false);
     dialog.list.set_visible(!rules.is_empty());
-    for RuleItem { id, words, fill } in rules {
+    for RuleItem { id, description, fill } in rules {
         let row = gtk::Box::builder().spacing(8).build();
         if let Some(fill) = fill {
             row.append(&swatch(color(&fill)));
         }
-        row.append(&gtk::Label::builder().label(&words).hexpand(true).xalign(0.0).wrap(true).build());
-        let remove = flat_icon_button("user-trash-symbolic", &tr!("Remove {words}", words));
+        row.append(&gtk::Label::builder().label(&description).hexpand(true).xalign(0.0).wrap(true).build());
+        let remove = flat_icon_button("user-trash-symbolic", &tr!("Remove {description}", description));
         // The dialog owns the list, so the list must not own the dialog.
         remove.connect_clicked(weak::signal(dialog, move |dialog| {
             if let Some(rules) = (dialog.ask)(Operation::RemoveRule { rule: id.clone() }) {

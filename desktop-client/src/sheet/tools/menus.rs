@@ -38,8 +38,8 @@ impl Toolbar {
     /// Creates a list of menu entries that scrolls when it is long.
     pub(super) fn list(&self, entries: impl IntoIterator<Item = (String, ToolEvent)>) -> gtk::ScrolledWindow {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        for (words, event) in entries {
-            let button = flat_button(&words, &gtk::Label::builder().label(&words).xalign(0.0).build());
+        for (label, event) in entries {
+            let button = flat_button(&label, &gtk::Label::builder().label(&label).xalign(0.0).build());
             self.connect_choice(&button, event);
             list.append(&button);
         }
@@ -48,7 +48,7 @@ impl Toolbar {
 
     /// Creates the font menu, which lists font sizes and some widely available fonts.
     pub(super) fn font_menu(&self) -> gtk::Widget {
-        let entry = |words: &str, change| (words.to_owned(), ToolEvent::Format(change));
+        let entry = |label: &str, change| (label.to_owned(), ToolEvent::Format(change));
         let sizes = [8, 9, 10, 11, 12, 14, 18, 24, 36]
             .map(|points: u16| entry(&points.to_string(), StyleChange::Size(Some(2 * points))));
         let fonts = ["Arial", "Times New Roman", "Georgia", "Courier New"]

@@ -354,15 +354,11 @@ impl Styler<'_> {
     }
 
     /// The width of text with these styles, in pixels.
-    fn measure(&self, words: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> i32 {
-        self.layout(words, looks).pixel_size().0
+    fn measure(&self, text: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> i32 {
+        self.layout(text, looks).pixel_size().0
     }
 
-    fn layout(
-        &self,
-        words: &str,
-        looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>,
-    ) -> pango::Layout {
+    fn layout(&self, text: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> pango::Layout {
         let attributes = pango::AttrList::new();
         for (look, bytes) in looks {
             for mut attribute in look.font() {
@@ -371,7 +367,7 @@ impl Styler<'_> {
                 attributes.insert(attribute);
             }
         }
-        let layout = self.preview.view.create_pango_layout(Some(&words.replace('\0', "?")));
+        let layout = self.preview.view.create_pango_layout(Some(&text.replace('\0', "?")));
         layout.set_attributes(Some(&attributes));
         layout
     }

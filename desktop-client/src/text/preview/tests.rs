@@ -24,11 +24,11 @@ fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
     test(&preview, buffer.upcast_ref());
 }
 
-/// Returns the bounding rectangle of the first character in `words`.
-fn rect_of(preview: &Preview, words: &str) -> gdk::Rectangle {
+/// Returns the bounding rectangle of the first character in `text`.
+fn rect_of(preview: &Preview, text: &str) -> gdk::Rectangle {
     settle();
     let start = preview.view.buffer().start_iter();
-    preview.view.iter_location(&start.forward_search(words, gtk::TextSearchFlags::empty(), None).unwrap().0)
+    preview.view.iter_location(&start.forward_search(text, gtk::TextSearchFlags::empty(), None).unwrap().0)
 }
 
 #[test]

@@ -317,7 +317,7 @@ impl Typesetter<'_> {
         for FlowRun { content, look, .. } in runs {
             let start = text.len();
             match content {
-                Inline::Text(words) | Inline::Math(words) => text.push_str(&words.replace('\0', "\u{fffd}")),
+                Inline::Text(plain) | Inline::Math(plain) => text.push_str(&plain.replace('\0', "\u{fffd}")),
                 Inline::Break => text.push('\u{2028}'),
                 Inline::Note(at) => text.push_str(&(at + 1).to_string()),
                 Inline::Picture { .. } => {}

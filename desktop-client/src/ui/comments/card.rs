@@ -261,11 +261,11 @@ fn options_button(items: Vec<(&'static str, Intent)>, act: &IntentHandler) -> gt
 
 /// Creates a button that shows the beginning of the quoted text and navigates to that text when clicked.
 fn quote_button(thread: &str, quote: &str, act: &IntentHandler) -> gtk::Button {
-    let words = quote.replace(char::is_control, " ");
-    let label = wrapping_label(&words, &[]);
+    let text = quote.replace(char::is_control, " ");
+    let label = wrapping_label(&text, &[]);
     label.set_lines(2);
     label.set_ellipsize(pango::EllipsizeMode::End);
-    let button: gtk::Button = with_accessible_name(&tr!("Go to {words}", words));
+    let button: gtk::Button = with_accessible_name(&tr!("Go to {text}", text));
     button.set_child(Some(&label));
     button.set_hexpand(true);
     button.set_css_classes(&["flat", "comment-quote"]);

@@ -168,27 +168,29 @@ impl SessionClient {
         if let Some(Ok(listing)) = batch.directory {
             reported.titles = listing.entries.into_iter().map(|entry| entry.title).collect();
         }
-        let Some(news) = batch.document.filter(|news| news.opening_id == self.handle.opening_id) else {
+        let Some(events) = batch.document.filter(|events| events.opening_id == self.handle.opening_id) else {
             return;
         };
-        reported.is_ready |= news.ready;
-        reported.is_stale |= news.is_stale;
-        if let Some(status) = news.status {
+        reported.is_ready |= events.ready;
+        reported.is_stale |= events.is_stale;
+        if let Some(status) = events.status {
             reported.status = status;
         }
-        if let Some(peers) = news.peers {
+        if let Some(peers) = events.peers {
             reported.peers = peers.into_iter().map(|peer| peer.person.name).collect();
         }
-        if let Some(notice) = news.closed {
+        if let Some(notice) = events.closed {
             reported.closed = Some(notice);
         }
-        if news.updates.is_empty() {
+        if events.updates.is_empty() {
             return;
         }
         match self.handle.kind {
-            DocumentKind::Text => drop(self.text.apply(&news.updates).expect("the updates should be valid")),
+            DocumentKind::Text => {
+                drop(self.text.apply(&events.updates).expect("the updates should be valid"))
+            }
             DocumentKind::Sheet => {
-                let changes = sheet::apply(&mut self.spreadsheet, self.is_untouched, &news.updates);
+                let changes = sheet::apply(&mut self.spreadsheet, self.is_untouched, &events.updates);
                 reported.changes.extend(changes.expect("the updates should be valid"));
             }
         }

@@ -10,7 +10,7 @@ use axum::middleware::{from_fn_with_state, map_response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use rustidocs_markdown::PICTURE_BYTES_MAX;
-use shared::limits::{FILE_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
+use shared::limits::{API_JSON_BYTES_MAX, FILE_BYTES_MAX};
 use shared::names::API_PREFIX;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter, UtoipaMethodRouterExt};
 use utoipa_axum::routes;
@@ -29,7 +29,7 @@ use crate::replica::Replicas;
 const DEFAULT: Policy = Policy::DEFAULT;
 
 /// An edit to a document's content, in JSON.
-const EDIT: Policy = DEFAULT.body_limit(PROGRAM_JSON_BYTES_MAX).conditional();
+const EDIT: Policy = DEFAULT.body_limit(API_JSON_BYTES_MAX).conditional();
 
 /// An upload of a whole file.
 const UPLOAD: Policy = DEFAULT.body_limit(FILE_BYTES_MAX).slow();
@@ -108,7 +108,7 @@ fn websocket_routes() -> Routes {
 fn document_routes() -> Routes {
     register([
         (routes!(documents::list), DEFAULT),
-        (routes!(documents::create), DEFAULT.body_limit(PROGRAM_JSON_BYTES_MAX)),
+        (routes!(documents::create), DEFAULT.body_limit(API_JSON_BYTES_MAX)),
         (routes!(documents::read, documents::update, documents::delete), DEFAULT),
         (routes!(imports::import), UPLOAD),
         (routes!(references::list), DEFAULT),

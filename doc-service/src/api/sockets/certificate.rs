@@ -48,7 +48,7 @@ impl Certificate {
 
     /// Reloads the files whenever they change. Never returns.
     pub async fn reload_loop(self: Arc<Certificate>) {
-        let mut trouble = None;
+        let mut last_error = None;
         loop {
             sleep(Duration::from_millis(TLS_FILES_LOOK_MS)).await;
             let reader = Arc::clone(&self);
@@ -57,12 +57,12 @@ impl Certificate {
             match renewed {
                 Ok(true) => tracing::info!("reloaded the TLS certificate"),
                 // The files may be mid-write. Repeated errors are logged once.
-                Err(error) if trouble != now => {
+                Err(error) if last_error != now => {
                     tracing::warn!(%error, "failed to reload the TLS certificate; keeping the old one")
                 }
                 _ => {}
             }
-            trouble = now;
+            last_error = now;
         }
     }
 

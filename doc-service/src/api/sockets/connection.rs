@@ -72,11 +72,11 @@ pub struct ConnectionState {
     rate: RateLimiter,
     /// Earliest time for the next query.
     asks_after: Instant,
-    heard_at: Instant,
+    last_received_at: Instant,
     pinged: bool,
     reassured_at: Instant,
     /// Whether the client has been notified of dropped messages.
-    is_told: bool,
+    is_notified: bool,
 }
 
 impl ConnectionState {
@@ -87,10 +87,10 @@ impl ConnectionState {
             identity,
             rate: RateLimiter::new(now),
             asks_after: now,
-            heard_at: now,
+            last_received_at: now,
             pinged: false,
             reassured_at: now,
-            is_told: false,
+            is_notified: false,
         }
     }
 
@@ -105,7 +105,7 @@ impl ConnectionState {
                 out(output);
             }
             Ok(None) => {}
-            Err(Rejection::Message(why)) if !std::mem::replace(&mut self.is_told, true) => {
+            Err(Rejection::Message(why)) if !std::mem::replace(&mut self.is_notified, true) => {
                 let why = format!("{}: {why}", ErrorCode::Rejected);
                 out(Output::Send(Message::PermissionDenied(&why).encode().into()));
             }
@@ -126,13 +126,13 @@ impl ConnectionState {
 
     /// Records the arrival of a ping, pong or partial message.
     pub fn record_activity(&mut self, now: Instant) {
-        self.heard_at = now;
+        self.last_received_at = now;
         self.pinged = false;
     }
 
     /// Checks timeouts. The driver calls this every [`TICK_EVERY`].
     pub fn tick(&mut self, now: Instant, out: &mut impl FnMut(Output)) {
-        let silent = now.saturating_duration_since(self.heard_at);
+        let silent = now.saturating_duration_since(self.last_received_at);
         if silent >= IDLE_AFTER {
             return out(Output::Close(CloseReason::Idle));
         }
@@ -319,23 +319,23 @@ mod tests {
     #[test]
     fn invalid_messages_are_dropped_with_a_single_warning() {
         let picture = format!("{{\"picture\":\"{}\"}}", "x".repeat(AWARENESS_STATE_BYTES_MAX));
-        let said = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
+        let awareness_message = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let bad = [
-            (Message::Awareness(&said(&picture)).encode(), "was not broadcast"),
-            (Message::Awareness(&said("{")).encode(), "not valid JSON"),
+            (Message::Awareness(&awareness_message(&picture)).encode(), "was not broadcast"),
+            (Message::Awareness(&awareness_message("{")).encode(), "not valid JSON"),
             (Message::Awareness(&[2, 1, 1]).encode(), "malformed"),
             (vec![9, 1, 2, 3], "type 9"),
         ];
-        for (message, words) in bad {
+        for (message, text) in bad {
             let now = Instant::now();
             let mut seen = Vec::new();
             let mut connection = ConnectionState::new(WRITER, None, now);
             for _ in 0..2 {
                 connection.on_binary(&message.clone().into(), now, &mut |output| seen.push(output));
             }
-            let [Output::Send(told)] = &seen[..] else { panic!("{words}: {seen:?}") };
+            let [Output::Send(reported)] = &seen[..] else { panic!("{text}: {seen:?}") };
             assert!(
-                matches!(Message::decode(told), Ok(Message::PermissionDenied(why)) if why.contains(words))
+                matches!(Message::decode(reported), Ok(Message::PermissionDenied(why)) if why.contains(text))
             );
         }
     }

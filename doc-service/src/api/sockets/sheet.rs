@@ -86,7 +86,7 @@ async fn read(
 ) -> Option<CloseReason> {
     let mut rate =
         RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
-    let mut heard_at = Instant::now();
+    let mut last_received_at = Instant::now();
     let mut ticks = interval(PING_EVERY / 4);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     incoming.mark_handled();
@@ -98,9 +98,9 @@ async fn read(
             message = stream.next() => message,
             _ = ticks.tick() => {
                 if incoming.has_activity() {
-                    heard_at = Instant::now();
+                    last_received_at = Instant::now();
                 }
-                if heard_at.elapsed() >= IDLE_AFTER {
+                if last_received_at.elapsed() >= IDLE_AFTER {
                     return Some(CloseReason::Idle);
                 }
                 continue;

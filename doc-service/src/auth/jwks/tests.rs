@@ -100,14 +100,14 @@ async fn response_without_keys_is_rejected_with_reason() {
         with("key_ops", json!(["encrypt"])),
         with("crv", json!("X25519")),
     ] });
-    for (answer, words) in [
+    for (answer, message) in [
         (http_response("200 OK", &useless.to_string()), "no RS256, ES256 or EdDSA key"),
         (http_response("200 OK", "<html>"), "invalid JWKS"),
         (http_response("302 Found", ""), "the server returned 302"),
         (http_response("200 OK", &" ".repeat(JWKS_BYTES_MAX + 1)), "the JWKS exceeds the limit"),
     ] {
         let refused = open(serve(None, answer).await).await.unwrap_err();
-        assert!(refused.contains(words), "{words}: {refused}");
+        assert!(refused.contains(message), "{message}: {refused}");
     }
     let endless = open(JwksSource::File("/dev/zero".into())).await.unwrap_err();
     assert!(endless.contains("the JWKS exceeds the limit"), "{endless}");

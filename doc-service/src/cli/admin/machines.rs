@@ -79,9 +79,9 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     }
     let (mut slots, mut moved_at, priority) = (usize::MAX, Instant::now(), LEAVING_PRIORITY.to_string());
     // A node loses this setting when it restarts. Unresponsive nodes are retried in the next round.
-    let tell = async |priority: &str| {
+    let report = async |priority: &str| {
         for node in &own.seeds {
-            let _told = own.query_node(node, &["CONFIG", "SET", "replica-priority", priority]).await;
+            let _sent = own.query_node(node, &["CONFIG", "SET", "replica-priority", priority]).await;
         }
     };
     println!(
@@ -90,10 +90,10 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     );
     while !machine.has_left() {
         if are_all_leaving(&own, nodes.iter().filter(|node| node.machine != *name)).await {
-            tell(STAYING_PRIORITY).await;
+            report(STAYING_PRIORITY).await;
             return Err(format!("{name} cannot leave because all other machines are leaving").into());
         }
-        tell(&priority).await;
+        report(&priority).await;
         let left =
             |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots.len()).sum();
         let left = cluster_status::nodes(&own).await.map_or(slots, left);
@@ -117,8 +117,8 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
 
 async fn are_all_leaving(client: &ClientConfig, nodes: impl Iterator<Item = &NodeStatus>) -> bool {
     for node in nodes {
-        let said = client.query_node(&node.address, &["CONFIG", "GET", "replica-priority"]).await.ok();
-        let priority = said.and_then(|said| said.elements()?.get(1)?.as_str()?.parse().ok());
+        let reply = client.query_node(&node.address, &["CONFIG", "GET", "replica-priority"]).await.ok();
+        let priority = reply.and_then(|reply| reply.elements()?.get(1)?.as_str()?.parse().ok());
         if priority != Some(LEAVING_PRIORITY) {
             return false;
         }

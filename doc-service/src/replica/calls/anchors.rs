@@ -10,14 +10,14 @@ use shared::error_code::ErrorCode;
 use super::{Problem, workbook};
 
 /// Creates an anchor for text that occurs exactly once.
-pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAnchor, Problem> {
+pub(super) fn for_text(document: &TextDocument, text: &str) -> Result<CommentAnchor, Problem> {
     let view = rich_view(document)?;
     let locator = Locator::with_view(document, view.as_ref());
     let places =
-        find(locator.text(), words, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
+        find(locator.text(), text, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
     let [range] = &places[..] else {
-        let words = format!("the text was found {} times: use a more specific search", places.len());
-        return Err(Problem::new(ErrorCode::Ambiguous, words).with_pointer("/find"));
+        let text = format!("the text was found {} times: use a more specific search", places.len());
+        return Err(Problem::new(ErrorCode::Ambiguous, text).with_pointer("/find"));
     };
     let anchor = locator.anchor(range.clone());
     Ok(CommentAnchor::Text(
@@ -88,9 +88,9 @@ pub(super) fn replace(
     let locator = Locator::with_view(document, view.as_ref());
     let range = locator.range(anchor).filter(|range| anchor.matches_at(locator.text(), range));
     let range = range.ok_or_else(|| {
-        let words =
+        let text =
             "the text has changed since this suggestion was made: reject it, or edit the text manually";
-        Problem::new(ErrorCode::SuggestionOutdated, words)
+        Problem::new(ErrorCode::SuggestionOutdated, text)
     })?;
     Ok(text::replace(document, view.as_ref(), &[range], &with)?)
 }

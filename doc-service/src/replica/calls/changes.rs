@@ -120,9 +120,9 @@ pub async fn revert(
             let mut sheet = SheetDocument::load(client, &current.update).map_err(Problem::corrupt)?;
             match sheet.revert(trace, EditOrigin::By(THEM)) {
                 Err(EditError::Moved) => {
-                    let words = "later edits depend on cells that this author sorted or moved: restore a \
+                    let message = "later edits depend on cells that this author sorted or moved: restore a \
                                  version instead";
-                    Err(Problem::new(ErrorCode::Sorted, words))
+                    Err(Problem::new(ErrorCode::Sorted, message))
                 }
                 edit => {
                     yrs::merge_updates_v1(&edit.map_err(Problem::corrupt)?.updates).map_err(Problem::corrupt)

@@ -3,7 +3,7 @@
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shared::limits::PROGRAM_COMMANDS_MAX;
+use shared::limits::API_COMMANDS_MAX;
 use utoipa::ToSchema;
 
 use super::call::{ApiTask, Idempotency, WriteOp};
@@ -49,8 +49,8 @@ impl CommandEnvelope {
         let envelope = CommandEnvelope::deserialize(json)
             .map_err(|error| Problem::invalid(error).with_pointer("/commands"))?;
 
-        if envelope.commands.len() > PROGRAM_COMMANDS_MAX {
-            let message = format!("a request can contain at most {PROGRAM_COMMANDS_MAX} commands");
+        if envelope.commands.len() > API_COMMANDS_MAX {
+            let message = format!("a request can contain at most {API_COMMANDS_MAX} commands");
             return Err(Problem::too_large(message));
         }
         Ok(envelope)

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant};
-use shared::limits::{PROGRAM_SESSIONS_MAX, PROGRAM_WAITING_MAX};
+use shared::limits::{API_SESSIONS_MAX, API_WAITING_MAX};
 use shared::names::DocumentId;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
@@ -59,14 +59,14 @@ impl CallQueues {
             }
         }
         queues.retain(|_, (queue, _)| !queue.is_closed());
-        if queues.len() >= PROGRAM_SESSIONS_MAX {
+        if queues.len() >= API_SESSIONS_MAX {
             // Evict the least recently used queue. Its worker finishes the queued calls and then exits.
             let oldest = queues.iter().map(|(id, (_, used_at))| (*used_at, id)).min();
             if let Some(oldest) = oldest.map(|(_, id)| id.clone()) {
                 queues.remove(&oldest);
             }
         }
-        let (queue, calls) = mpsc::channel(PROGRAM_WAITING_MAX);
+        let (queue, calls) = mpsc::channel(API_WAITING_MAX);
         // A new queue cannot be full.
         let _ = queue.try_send(queued);
         task::spawn(

@@ -13,7 +13,7 @@ use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{InputContext, Sheet, Workbook};
 use serde_json::{Value, json};
 use shared::error_code::ErrorCode;
-use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
+use shared::limits::{API_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
@@ -361,7 +361,7 @@ impl<'a> CellReader<'a> {
         let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
         let value = self.rendering.read(&SheetScope { workbook: self.workbook, sheet }, self.values, key);
         self.bytes += value.as_str().map_or(0, str::len);
-        if self.bytes > PROGRAM_VALUES_BYTES_MAX {
+        if self.bytes > API_VALUES_BYTES_MAX {
             return Err(Problem::too_large("these cells contain too much text: request fewer of them"));
         }
         Ok(value)

@@ -157,8 +157,8 @@ impl Scratch {
                 return Err(Problem::new(ErrorCode::UnsupportedFormat, message));
             }
             (WriteOp::Restore(state), _) => self.restore(&state, &mut pending).map(|()| json!({}))?,
-            (WriteOp::Suggestion(anchor, words), Scratch::Text(text)) => {
-                pending.add(anchors::replace(&mut text.document, &anchor, words)?)?;
+            (WriteOp::Suggestion(anchor, quote), Scratch::Text(text)) => {
+                pending.add(anchors::replace(&mut text.document, &anchor, quote)?)?;
                 json!({})
             }
             (WriteOp::Suggestion(..), _) => {

@@ -22,7 +22,7 @@ pub struct Event {
     #[schema(required)]
     author: Option<Author>,
     #[serde(flatten)]
-    news: EventPayload,
+    payload: EventPayload,
 }
 
 /// An event's payload.
@@ -67,9 +67,9 @@ impl Serialize for Cells {
 }
 
 /// Encodes an event as one line of JSON.
-pub(super) fn encode(revision: u64, author: Option<Author>, news: EventPayload) -> Bytes {
+pub(super) fn encode(revision: u64, author: Option<Author>, payload: EventPayload) -> Bytes {
     let revision = Revision::State(revision).to_string();
-    serde_json::to_vec(&Event { revision, author, news }).unwrap_or_default().into()
+    serde_json::to_vec(&Event { revision, author, payload }).unwrap_or_default().into()
 }
 
 /// Returns the revision of an encoded event. It is always the first field and never contains escape

@@ -159,7 +159,7 @@ impl Feed {
         let before = std::mem::replace(&mut self.current, after.clone());
         Some(task::spawn_blocking(move || {
             Ok(EncodedEvent::Change(
-                after.diff_since(&before, delta)?.map(|news| event::encode(revision, author, news)),
+                after.diff_since(&before, delta)?.map(|payload| event::encode(revision, author, payload)),
             ))
         }))
     }

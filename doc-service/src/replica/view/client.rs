@@ -49,9 +49,9 @@ pub struct SheetClient {
     /// Unsaved edits, each with its action number.
     unsaved: VecDeque<(u64, u64)>,
     /// The progress last sent to the web client.
-    pub(super) told: Option<ActionProgress>,
+    pub(super) sent_progress: Option<ActionProgress>,
     /// The layout last sent to the web client.
-    pub(super) told_layout: Option<u64>,
+    pub(super) sent_layout: Option<u64>,
     /// The token that the web client sends with its commands.
     pub(super) sent_seen: Option<SeenToken>,
     /// End of the cooldown after an expensive message.
@@ -202,8 +202,8 @@ impl SheetClient {
             done: 0,
             saved: 0,
             unsaved: VecDeque::new(),
-            told: None,
-            told_layout: None,
+            sent_progress: None,
+            sent_layout: None,
             sent_seen: None,
             rests_until: None,
         }
@@ -239,7 +239,7 @@ impl SheetClient {
 
     /// Reports why an action was rejected.
     pub(super) fn reject(&mut self, action: u64, why: &RequestError) {
-        self.notify(NoticeView { n: action, code: why.code().as_str(), words: why.to_string() });
+        self.notify(NoticeView { n: action, code: why.code().as_str(), message: why.to_string() });
     }
 
     /// Shows the user a notice about an action.

@@ -304,7 +304,7 @@ pub struct NoticeView {
     /// The error code.
     pub code: &'static str,
     /// The message in English. For the code `extended`, this is the address of the cell containing the total.
-    pub words: String,
+    pub message: String,
 }
 
 /// Copied cells in clipboard formats.
@@ -404,9 +404,9 @@ impl NumberFormatOption {
 impl ValidationView {
     /// Returns the options to display. Options that are too long are omitted rather than truncated.
     pub fn from_dropdown(offer: DropdownList) -> ValidationView {
-        let DropdownList { words, strict, source } = offer;
-        let words = words.into_iter().map(|word| [word.shown, word.typed]);
-        let short = words.filter(|word| word.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
+        let DropdownList { items, strict, source } = offer;
+        let items = items.into_iter().map(|item| [item.shown, item.typed]);
+        let short = items.filter(|item| item.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
         ValidationView { words: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
     }
 }

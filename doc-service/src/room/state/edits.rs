@@ -26,7 +26,7 @@ impl Room {
             if reader.wants_saved {
                 self.in_flight.register_save_waiter(from, StateVector::new(), reader.applied_edits(), now);
             }
-        } else if !std::mem::replace(&mut reader.is_told, true) {
+        } else if !std::mem::replace(&mut reader.is_notified, true) {
             let why = CloseReason::ReadOnly.message();
             self.participants.send(from, &[encode_message(&Message::PermissionDenied(&why))]);
         }
@@ -47,7 +47,7 @@ impl Room {
             // Pending edits that depend on this edit are published along with it.
             match self.document.accept_with_delta(&edit.update) {
                 Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
-                Ok((_, news)) => self.publish_new_part(from, news, edit.saves, now, out),
+                Ok((_, delta)) => self.publish_new_part(from, delta, edit.saves, now, out),
                 Err(bad) => self.reject(from, &bad, out),
             }
             return;
@@ -81,12 +81,12 @@ impl Room {
         }
         match self.document.accept_with_delta(&edit.update) {
             Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
-            Ok((_, news)) => {
+            Ok((_, delta)) => {
                 let known = self.document.state_vector();
                 if let Some(author) = self.participants.get_mut(from) {
                     author.gap.take_if(|gap| known.covers(&gap.untaken));
                 }
-                self.publish_new_part(from, news, edit.saves, now, out);
+                self.publish_new_part(from, delta, edit.saves, now, out);
             }
             Err(bad) => self.reject(from, &bad, out),
         }
@@ -123,17 +123,17 @@ impl Room {
     fn publish_new_part(
         &mut self,
         from: ParticipantId,
-        news: Option<Vec<u8>>,
+        delta: Option<Vec<u8>>,
         saves: StateVector,
         now: Instant,
         out: &mut Effects,
     ) {
         let wants_saved = self.participants.get_mut(from).is_some_and(|author| author.wants_saved);
-        let news = news.map(Bytes::from);
-        if let Some(news) = &news {
-            self.record_applied(news);
+        let delta = delta.map(Bytes::from);
+        if let Some(delta) = &delta {
+            self.record_applied(delta);
         }
-        if let Some(update) = news.or(wants_saved.then_some(Bytes::from_static(NOTHING))) {
+        if let Some(update) = delta.or(wants_saved.then_some(Bytes::from_static(NOTHING))) {
             // The update may include other clients' pending edits, so the sender needs it too.
             self.in_flight.publish(update.clone(), None, now);
             self.publish(from, update, saves, now, out);

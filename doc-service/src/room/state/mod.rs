@@ -300,16 +300,16 @@ impl Room {
 
     /// Notifies authors that everything up to this publication is saved.
     pub fn confirm_saved(&mut self, publication: PublicationNumber, now: Instant) {
-        let mut told = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for unsaved in self.in_flight.mark_saved(publication) {
             self.metrics.saved.observe(now.saturating_duration_since(unsaved.at));
             if let Some(author) = self.participants.get_mut(unsaved.author) {
                 author.saved.merge(&unsaved.saves);
                 author.saved_edits = author.saved_edits.max(unsaved.edits);
-                told.insert(unsaved.author);
+                reported.insert(unsaved.author);
             }
         }
-        for id in told {
+        for id in reported {
             let Some(author) = self.participants.get_mut(id) else { continue };
             let message = Message::Saved { vector: author.saved.clone(), edits: author.saved_edits };
             let message = encode_message(&message);
@@ -363,12 +363,12 @@ impl Room {
     pub fn replace(&mut self, document: Document, out: &mut Effects) {
         let relayed = self.in_flight.relayed_state_vector(&self.document.state_vector());
         match document.encode_since(&relayed) {
-            Ok(news) => {
+            Ok(delta) => {
                 self.document = document;
                 self.overflowed = false;
                 self.unlogged.clear();
                 self.in_flight.clear_unseen();
-                self.participants.send_all(&[encode_message(&Message::Update(&news)), self.sync_step_1()]);
+                self.participants.send_all(&[encode_message(&Message::Update(&delta)), self.sync_step_1()]);
             }
             Err(_) => out.broken = true,
         }
@@ -410,7 +410,7 @@ impl Room {
         } else {
             self.document.apply(update).map(|applied| (applied, None))
         };
-        let (applied, news) = match applied {
+        let (applied, delta) = match applied {
             Ok(applied) => applied,
             Err(UpdateValidationError::NoRoom) => {
                 // Too many updates are pending. This update is also in the log, so the room recovers it by
@@ -425,19 +425,19 @@ impl Room {
         };
 
         self.metrics.edits_heard_total.inc();
-        let (taken, relay) = match (applied, news) {
+        let (taken, relay) = match (applied, delta) {
             (ApplyOutcome::Waits, _) => {
                 out.read_log = true;
                 (payload.slice_ref(update), Relay::Nothing)
             }
             // The applied update differs from the logged one, so the next save must write the state.
             // Otherwise, a later reader of the log could handle the removed part differently.
-            (ApplyOutcome::Cleaned(cleaned), news) => {
-                (Bytes::copy_from_slice(&cleaned), Relay::Instead(news.unwrap_or(cleaned)))
+            (ApplyOutcome::Cleaned(cleaned), delta) => {
+                (Bytes::copy_from_slice(&cleaned), Relay::Instead(delta.unwrap_or(cleaned)))
             }
             (ApplyOutcome::New | ApplyOutcome::Known, None) if may_repeat => return Relay::Nothing,
-            (ApplyOutcome::New | ApplyOutcome::Known, news) => {
-                (payload.slice_ref(update), news.map_or(Relay::Unchanged, Relay::Instead))
+            (ApplyOutcome::New | ApplyOutcome::Known, delta) => {
+                (payload.slice_ref(update), delta.map_or(Relay::Unchanged, Relay::Instead))
             }
         };
         self.record_applied(&taken);

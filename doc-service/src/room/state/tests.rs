@@ -80,10 +80,10 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     assert_eq!(out, Effects { publish: vec![without_author(&edit.update)], ..Effects::default() });
     assert_eq!(text::plain_text(&room.document).unwrap(), "hello");
     assert!(room.take_changed() && !room.take_changed());
-    let heard = channel_message(&edit.update);
-    room.on_channel_messages(std::slice::from_ref(&heard), now, &mut Effects::default());
+    let received = channel_message(&edit.update);
+    room.on_channel_messages(std::slice::from_ref(&received), now, &mut Effects::default());
     assert_eq!(ana.bytes(), 0, "the author already has the edit");
-    assert_eq!(messages(&ben).await.unwrap(), [heard]);
+    assert_eq!(messages(&ben).await.unwrap(), [received]);
     assert!(!room.take_changed(), "an echo should not count as a change");
     room.request(author, RoomRequest::Edit(ValidatedEdit::default()), now, &mut out);
     assert_eq!((out.publish.len(), room.take_changed()), (2, false), "an empty edit changes nothing");
@@ -145,10 +145,10 @@ async fn read_only_client_is_warned_only_once() {
         room.handle_query(reader, RoomQuery::Echo(edit.clone()), now, &mut out);
         room.confirm_saved(room.in_flight.last_publication(), now);
     }
-    let told = encode_message(&Message::PermissionDenied(
+    let reported = encode_message(&Message::PermissionDenied(
         "read_only: you do not have permission to edit this document",
     ));
-    assert_eq!(messages(&outbox).await.unwrap(), [told], "the edit should not be reported as saved");
+    assert_eq!(messages(&outbox).await.unwrap(), [reported], "the edit should not be reported as saved");
     room.handle_query(reader, RoomQuery::Echo(Bytes::from_static(NOTHING)), now, &mut out);
     room.confirm_saved(room.in_flight.last_publication(), now);
     let saved = encode_message(&Message::Saved { vector: StateVector::new(), edits: 0 });
@@ -198,18 +198,21 @@ async fn presence_is_sent_on_join_and_removed_on_leave() {
 #[tokio::test]
 async fn presence_moves_to_new_connection_after_old_connection_times_out() {
     let (mut room, now) = room();
-    let said = |clock: u8| Bytes::copy_from_slice(&[1, 5, clock, 2, b'{', b'}']);
+    let awareness_message = |clock: u8| Bytes::copy_from_slice(&[1, 5, clock, 2, b'{', b'}']);
     let (before, after) = (Outbox::default(), Outbox::default());
     let (old, new) = (room.join(before.clone(), false).unwrap(), room.join(after, false).unwrap());
     let mut out = Effects::default();
-    room.request(old, RoomRequest::Presence(said(1)), now, &mut out);
-    room.on_channel_messages(&[encode_message(&Message::Awareness(&said(1)))], now, &mut out);
+    room.request(old, RoomRequest::Presence(awareness_message(1)), now, &mut out);
+    room.on_channel_messages(&[encode_message(&Message::Awareness(&awareness_message(1)))], now, &mut out);
     let mut out = Effects::default();
-    room.request(new, RoomRequest::Presence(said(3)), now, &mut out);
+    room.request(new, RoomRequest::Presence(awareness_message(3)), now, &mut out);
     room.tick(now + Duration::from_millis(900), &mut out);
     assert_eq!(out.presence, [] as [Bytes; 0]);
     room.tick(now + Duration::from_secs(1), &mut out);
-    assert_eq!(out.presence, [Bytes::from_static(&[1, 5, 1, 4, b'n', b'u', b'l', b'l']), said(3)]);
+    assert_eq!(
+        out.presence,
+        [Bytes::from_static(&[1, 5, 1, 4, b'n', b'u', b'l', b'l']), awareness_message(3)]
+    );
     assert!(!room.participants.is_closed(old), "the client may be busy with a large document");
     let mut out = Effects::default();
     room.tick(now + Duration::from_secs(9), &mut out);
@@ -235,11 +238,11 @@ async fn missed_edits_are_read_from_the_log_and_relayed_exactly_once() {
     room.join(outbox.clone(), false).unwrap();
     messages(&outbox).await.unwrap();
     let doc = Doc::with_client_id(1);
-    let (heard, missed) = (type_text(&doc, "heard "), type_text(&doc, "missed"));
-    room.on_channel_messages(&[channel_message(&heard.update)], now, &mut Effects::default());
+    let (received, missed) = (type_text(&doc, "heard "), type_text(&doc, "missed"));
+    room.on_channel_messages(&[channel_message(&received.update)], now, &mut Effects::default());
     messages(&outbox).await.unwrap();
     for _ in 0..2 {
-        room.read(&log(&[heard.update.clone(), missed.update.clone()]), &mut Effects::default());
+        room.read(&log(&[received.update.clone(), missed.update.clone()]), &mut Effects::default());
     }
     assert_eq!(messages(&outbox).await.unwrap(), [channel_message(&missed.update)]);
 }
@@ -306,17 +309,17 @@ async fn reload_delivers_edits_not_yet_relayed() {
     let author = room.join(ana, false).unwrap();
     room.join(ben.clone(), false).unwrap();
     let doc = Doc::with_client_id(1);
-    let (heard, on_its_way) = (type_text(&doc, "heard "), type_text(&doc, "on its way"));
-    for edit in [&heard, &on_its_way] {
+    let (received, on_its_way) = (type_text(&doc, "heard "), type_text(&doc, "on its way"));
+    for edit in [&received, &on_its_way] {
         room.request(author, RoomRequest::Edit(edit.clone()), now, &mut Effects::default());
     }
-    room.on_channel_messages(&[channel_message(&heard.update)], now, &mut Effects::default());
+    room.on_channel_messages(&[channel_message(&received.update)], now, &mut Effects::default());
     messages(&ben).await.unwrap();
     let mut anew = Document::new(DocumentKind::Text, READ_ONLY_CLIENT);
-    anew.apply_all(&[&heard.update, &on_its_way.update]);
+    anew.apply_all(&[&received.update, &on_its_way.update]);
     room.replace(anew, &mut Effects::default());
-    let news = messages(&ben).await.unwrap();
-    let Ok(Message::Update(update)) = Message::decode(&news[0]) else { panic!("{news:?}") };
+    let delta = messages(&ben).await.unwrap();
+    let Ok(Message::Update(update)) = Message::decode(&delta[0]) else { panic!("{delta:?}") };
     assert_eq!(update, &on_its_way.update[..], "updates already received should not be resent");
     room.on_channel_messages(
         &[channel_message(&on_its_way.update), channel_message(&type_text(&doc, "!").update)],
@@ -538,13 +541,13 @@ async fn edits_after_a_gap_are_not_counted_as_saved() {
     ask(RoomRequest::Offline(ValidatedEdit::default()));
     let both = yrs::merge_updates_v1([&unsent.update[..], &waits.update[..]]).unwrap();
     ask(RoomRequest::Offline(ValidatedEdit { update: both.into(), saves: waits.saves, weight_behind: 0 }));
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for message in messages(&outbox).await.unwrap() {
         if let Ok(Message::Saved { vector, edits }) = Message::decode(&message) {
-            told.push((vector.clock(1), edits));
+            reported.push((vector.clock(1), edits));
         }
     }
-    assert_eq!(told, [(4, 1), (4, 1), (4, 1), (17, 3)]);
+    assert_eq!(reported, [(4, 1), (4, 1), (4, 1), (17, 3)]);
 }
 
 #[tokio::test]
@@ -578,14 +581,14 @@ async fn pending_edit_is_not_relayed_until_applied() {
 
 #[tokio::test]
 async fn too_many_pending_updates_force_a_reload() {
-    for is_heard in [true, false] {
+    for is_received in [true, false] {
         let (mut room, now) = room();
         let doc = Doc::with_client_id(1);
         type_text(&doc, "lost ");
         let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| type_text(&doc, "x").update).collect();
         room.read(&log(&waits), &mut Effects::default());
         assert!(!room.overflowed);
-        match (is_heard, type_text(&doc, "more").update) {
+        match (is_received, type_text(&doc, "more").update) {
             (true, more) => room.on_channel_messages(&[channel_message(&more)], now, &mut Effects::default()),
             (false, more) => room.read(&log(&[more]), &mut Effects::default()),
         }

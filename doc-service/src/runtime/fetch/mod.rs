@@ -7,6 +7,7 @@
 mod transport;
 
 use std::error::Error;
+use std::io;
 
 use bytes::Bytes;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -19,7 +20,7 @@ use url::{Host, Url};
 pub type Failure = Box<dyn Error + Send + Sync>;
 
 /// A response whose body has not been read yet. Dropping it closes the connection.
-pub type FetchResponse = Response<UnsyncBoxBody<Bytes, Failure>>;
+pub type FetchResponse = Response<UnsyncBoxBody<Bytes, io::Error>>;
 
 /// The way to reach a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

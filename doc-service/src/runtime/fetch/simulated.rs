@@ -30,5 +30,5 @@ pub(super) async fn send(
     request.headers_mut().insert(HOST, url[Position::BeforeHost..Position::AfterPort].parse()?);
     let (head, body) = sender.send_request(request.map(Full::new)).await?.into_parts();
     let body = Full::new(body.collect().await?.to_bytes());
-    Ok(Response::from_parts(head, body.map_err(Failure::from).boxed_unsync()))
+    Ok(Response::from_parts(head, body.map_err(|never| match never {}).boxed_unsync()))
 }

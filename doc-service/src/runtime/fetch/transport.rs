@@ -1,7 +1,7 @@
 //! Sends a request with reqwest.
 
 use std::error::Error;
-use std::iter;
+use std::{io, iter};
 
 use bytes::Bytes;
 use http_body_util::BodyExt;
@@ -40,8 +40,9 @@ pub(super) async fn send(
 }
 
 /// Lists an error's causes. By itself, reqwest's message does not say why a request failed.
-fn describe(error: reqwest::Error) -> Failure {
+fn describe(error: reqwest::Error) -> io::Error {
     let error = error.without_url();
     let causes = iter::successors(Some(&error as &dyn Error), |&error| error.source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ").into()
+    let messages: Vec<String> = causes.map(ToString::to_string).collect();
+    io::Error::other(messages.join(": "))
 }

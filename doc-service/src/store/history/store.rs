@@ -57,7 +57,7 @@ pub struct Store {
     /// The cluster's list of the objects that this store should hold.
     pub(crate) inventory: Option<Inventory>,
     /// True if the last operation failed.
-    is_away: AtomicBool,
+    has_failed: AtomicBool,
     /// True while the store has no marker and the cluster cannot say whether it should have one.
     is_unconfirmed: AtomicBool,
 }
@@ -109,9 +109,9 @@ impl Store {
                 return Err("this build does not include S3 support: rebuild with the `s3` feature".into());
             }
         };
-        let (copies, inventory, marker, is_verified, is_away, is_unconfirmed) = Default::default();
+        let (copies, inventory, marker, is_verified, has_failed, is_unconfirmed) = Default::default();
         let address = address.clone();
-        Ok(Store { address, objects, copies, inventory, marker, is_verified, is_away, is_unconfirmed })
+        Ok(Store { address, objects, copies, inventory, marker, is_verified, has_failed, is_unconfirmed })
     }
 
     /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A
@@ -160,7 +160,7 @@ impl Store {
 
     /// Returns true if the last operation failed.
     pub fn is_unavailable(&self) -> bool {
-        self.is_away.load(Ordering::Relaxed)
+        self.has_failed.load(Ordering::Relaxed)
     }
 
     /// Writes an object.
@@ -265,7 +265,7 @@ impl Store {
             check().await.map(|_| done)
         };
         let done = checked.await;
-        match (self.is_away.swap(done.is_err(), Ordering::Relaxed), &done) {
+        match (self.has_failed.swap(done.is_err(), Ordering::Relaxed), &done) {
             (false, Err(why)) => {
                 tracing::error!(why, "the object store is unavailable; queuing versions in the cluster")
             }

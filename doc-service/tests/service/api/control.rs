@@ -15,8 +15,8 @@ pub(super) fn send_request(
 ) -> Value {
     publisher.call(&["PUBLISH", "docs:control", &request.to_string()]);
     loop {
-        let heard = listener.read().into_elements().unwrap();
-        let answer: Value = serde_json::from_str(heard[2].as_str().unwrap()).unwrap();
+        let received = listener.read().into_elements().unwrap();
+        let answer: Value = serde_json::from_str(received[2].as_str().unwrap()).unwrap();
         if answer["id"] == request["id"] && answer["op"].is_null() {
             return answer;
         }
@@ -88,8 +88,8 @@ fn only_one_service_instance_replies_to_a_request() {
     // If both services had replied, a duplicate reply would arrive before "end".
     publisher.call(&["PUBLISH", "docs:control", "end"]);
     loop {
-        let heard = listener.read().into_elements().unwrap();
-        let message = heard[2].as_str().unwrap();
+        let received = listener.read().into_elements().unwrap();
+        let message = received[2].as_str().unwrap();
         if message == "end" {
             break;
         }

@@ -186,8 +186,9 @@ fn help_lists_all_endpoints() {
     let stage = ServiceFixture::rustidocs();
     let answer = stage.service.request("GET", "/help", "").unwrap();
     let address = stage.address();
-    for words in ["HTTP/1.1 200 ", "content-type: text/plain; charset=utf-8", &format!("ws://{address}/ws")] {
-        assert!(answer.contains(words), "{words} in {answer}");
+    for message in ["HTTP/1.1 200 ", "content-type: text/plain; charset=utf-8", &format!("ws://{address}/ws")]
+    {
+        assert!(answer.contains(message), "{message} in {answer}");
     }
     let api = request(&stage.service, "GET", "/openapi.json", None).json();
     for (path, operations) in api["paths"].as_object().unwrap() {
@@ -200,10 +201,10 @@ fn help_lists_all_endpoints() {
     // The service responds at every document URL, whether or not the web app is embedded.
     for path in ["/", "/d/project/42/page"] {
         let answer = stage.service.request("GET", path, "").unwrap();
-        for words in
+        for message in
             ["HTTP/1.1 200 ", "content-security-policy: default-src 'none'", "referrer-policy: no-referrer"]
         {
-            assert!(answer.contains(words), "{words} in {answer}");
+            assert!(answer.contains(message), "{message} in {answer}");
         }
     }
 }
@@ -216,7 +217,7 @@ async fn api_rejects_invalid_query_parameters() {
         request(&stage.service, method, path, None)
     };
     request(&stage.service, "POST", "/documents", Some(json!({ "kind": "sheet", "id": "budget" })));
-    for (line, words) in [
+    for (line, message) in [
         ("GET /documents?limt=1", "limt"),
         ("GET /documents?limit=1&limit=2", "duplicate"),
         ("POST /documents?kind=text", "takes no parameters"),
@@ -244,7 +245,7 @@ async fn api_rejects_invalid_query_parameters() {
         ("GET /documents/budget/view?saved=1", "saved"),
     ] {
         let answer = ask(line);
-        assert!(answer.status == 400 && answer.error().contains(words), "{line}: {answer:?}");
+        assert!(answer.status == 400 && answer.error().contains(message), "{line}: {answer:?}");
     }
     let answer = ask("GET /documents/budget/content?as=xlsx&sheet=Sheet1");
     assert!(answer.status == 406 && answer.error().contains("csv and tsv"), "{answer:?}");

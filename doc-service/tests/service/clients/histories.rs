@@ -42,8 +42,8 @@ fn check_histories(version: &str, seed_offset: u64) {
                 match service.accept(&update) {
                     Ok(ApplyOutcome::Waits) => waiting.push(update),
                     Ok(_) => {
-                        let heard = listener.apply(&update);
-                        assert!(heard.is_ok(), "{context}: {heard:?} of {}", hex(&update));
+                        let received = listener.apply(&update);
+                        assert!(received.is_ok(), "{context}: {received:?} of {}", hex(&update));
                     }
                     Err(bad) => panic!("{context}: {bad}: {}", hex(&update)),
                 }

@@ -39,10 +39,10 @@ fn token_with_role(role: &str) -> String {
 
 /// Waits until the provider has emitted an event.
 #[track_caller]
-fn wait_for_event(provider: &mut Yjs, words: &str) {
-    wait::until(words, || {
+fn wait_for_event(provider: &mut Yjs, message: &str) {
+    wait::until(message, || {
         let events = provider.call("events", json!({}));
-        events.as_array().unwrap().iter().any(|event| event.as_str().unwrap().contains(words))
+        events.as_array().unwrap().iter().any(|event| event.as_str().unwrap().contains(message))
     });
 }
 
@@ -124,23 +124,27 @@ fn provider_receives_no_stale_acks_after_a_forced_sync() {
     let stage = setup();
     let mut ana = open(&stage, &token_with_role("write"), "");
     ana.wait_synced();
-    let heard = |ana: &mut Yjs, kind: i64| {
-        let heard = ana.call("heard", json!({}));
-        heard.as_array().unwrap().iter().filter(|heard| heard.as_i64() == Some(kind)).count()
+    let received = |ana: &mut Yjs, kind: i64| {
+        let received = ana.call("heard", json!({}));
+        received.as_array().unwrap().iter().filter(|received| received.as_i64() == Some(kind)).count()
     };
-    let (syncs, saved) = (heard(&mut ana, 0), heard(&mut ana, 8));
+    let (syncs, saved) = (received(&mut ana, 0), received(&mut ana, 8));
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().pause());
     for letter in ["a", "b", "c"] {
         ana.append(letter);
     }
     ana.call("forceSync", json!({}));
     // The service replies and sends its own sync request.
-    wait::until("the response arrives", || heard(&mut ana, 0) >= syncs + 2);
+    wait::until("the response arrives", || received(&mut ana, 0) >= syncs + 2);
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
     ana.wait_synced();
     ana.append("d");
     ana.wait_synced();
-    assert_eq!(heard(&mut ana, 8) - saved, 2, "expected one ack for the sync and one for the last keystroke");
+    assert_eq!(
+        received(&mut ana, 8) - saved,
+        2,
+        "expected one ack for the sync and one for the last keystroke"
+    );
 }
 
 #[test]

@@ -4,8 +4,8 @@
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::Instant;
 use shared::limits::{
-    CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX, LONG_MESSAGE_BYTES_MAX, OUTBOX_BYTES_MAX,
-    PROGRAM_JSON_BYTES_MAX,
+    API_JSON_BYTES_MAX, CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX, LONG_MESSAGE_BYTES_MAX,
+    OUTBOX_BYTES_MAX,
 };
 use shared::names::DocumentId;
 use shared::protocol::Message;
@@ -209,8 +209,8 @@ async fn edit_that_cannot_be_applied_is_not_forwarded() {
     while !mallory.receive().await.unwrap().starts_with(&[0, 0]) {}
     let update = ana.type_text("fine").await;
     ana.wait_for_echo().await;
-    let heard = listener.read().into_elements().unwrap();
-    assert_eq!(heard[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
+    let received = listener.read().into_elements().unwrap();
+    assert_eq!(received[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
     assert_eq!(log_length(&stage.cluster, "notes"), 1);
     wait_for_snapshot(&stage.cluster, "notes", "fine");
 }
@@ -319,14 +319,14 @@ fn invalid_requests_return_error_messages() {
         assert!(!answer.error().is_empty());
     }
     // Send bodies that do not match the expected JSON, and one that is too large.
-    let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(PROGRAM_JSON_BYTES_MAX));
+    let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(API_JSON_BYTES_MAX));
     for (body, status) in
         [("{", 400), (r#"{"kind":7}"#, 400), (r#"{"kind":"text","colour":"red"}"#, 400), (&huge, 413)]
     {
         let answer = stage.service.request("POST", "/documents", body).unwrap();
-        let said = answer.starts_with(&format!("HTTP/1.1 {status} "))
+        let matches_expected = answer.starts_with(&format!("HTTP/1.1 {status} "))
             && answer.contains(r#""detail":""#)
             && !answer.contains("Failed to");
-        assert!(said, "{}: {answer}", &body[..body.len().min(40)]);
+        assert!(matches_expected, "{}: {answer}", &body[..body.len().min(40)]);
     }
 }

@@ -44,8 +44,8 @@ async fn resp_client_receives_every_edit_after_it_is_logged() {
     listener.call(&["SSUBSCRIBE", &id.channel()]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let update = ana.type_text("hello").await;
-    let heard = listener.read().into_elements().unwrap();
-    assert_eq!(heard[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
+    let received = listener.read().into_elements().unwrap();
+    assert_eq!(received[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
     let log = connect_to_owner(&stage.cluster, "notes").call(&["XRANGE", &id.log_key(), "-", "+"]);
     let entry = log.elements().unwrap()[0].elements().unwrap()[1].elements().unwrap().to_vec();
     assert_eq!(entry[0].as_str(), Some("u"));

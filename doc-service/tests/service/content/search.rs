@@ -42,8 +42,8 @@ fn search_ignores_word_order_and_respects_permissions() {
 
 /// Runs a command directly on the cluster.
 fn call(stage: &ServiceFixture, command: &str) {
-    let words: Vec<_> = command.split(' ').collect();
-    assert!(stage.cluster.node(stage.cluster.owner_of(words[1])).connect().call(&words).as_error().is_none());
+    let argv: Vec<_> = command.split(' ').collect();
+    assert!(stage.cluster.node(stage.cluster.owner_of(argv[1])).connect().call(&argv).as_error().is_none());
 }
 
 fn store_document(stage: &ServiceFixture, id: &str, time: u64, text: &str) {

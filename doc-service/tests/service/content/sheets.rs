@@ -394,12 +394,12 @@ async fn sheet_view_is_available_only_for_spreadsheets() {
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(text)).status, 201);
-    for (id, words) in [
+    for (id, message) in [
         ("notes", "not_a_sheet: this document is not a spreadsheet"),
         ("nothing", "no_document: document not found"),
     ] {
         let closed = Browser::connect(&address, id).await.wait_closed().await;
-        assert_eq!((closed.code, closed.reason.as_str()), (4404, words));
+        assert_eq!((closed.code, closed.reason.as_str()), (4404, message));
     }
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     assert_eq!(request(&stage.service, "DELETE", "/documents/budget", None).status, 204);

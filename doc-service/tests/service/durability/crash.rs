@@ -130,12 +130,12 @@ impl Typist {
     }
 
     /// Keeps typing until a stop is requested or the service goes down. Returns the saved words.
-    fn run(mut self, stop: &AtomicBool, told: &AtomicUsize) -> Vec<String> {
+    fn run(mut self, stop: &AtomicBool, reported: &AtomicUsize) -> Vec<String> {
         let (mut alive, mut counted) = (true, 0);
         let deadline = Instant::now() + wait::TIMEOUT;
         while alive && !stop.load(Ordering::Relaxed) && Instant::now() < deadline {
             alive = self.drain_messages() && self.type_word();
-            told.fetch_add(self.saved - counted, Ordering::Relaxed);
+            reported.fetch_add(self.saved - counted, Ordering::Relaxed);
             counted = self.saved;
         }
         // Messages sent before the service was killed may still acknowledge more words as saved.

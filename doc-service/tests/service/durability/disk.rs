@@ -45,8 +45,8 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
     let mut ana = fill_disk(&stage).await;
     ana.receive_until(Instant::now() + Duration::from_secs(1)).await;
     let (client, end) = ana.own_clock();
-    let told = ana.saved.clock(client);
-    assert!(told < end, "more data was reported as saved than fits on the disk");
+    let reported = ana.saved.clock(client);
+    assert!(reported < end, "more data was reported as saved than fits on the disk");
     // Kill the service so that nothing can resend an edit the node did not persist.
     stage.service.kill();
     let node = owning_node(&stage);
@@ -54,7 +54,10 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
     stage.cluster.node_mut(node).start();
     stage.cluster.wait_until_healthy();
     let kept = stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len();
-    assert!(kept >= told as usize, "{told} characters were reported as saved, but only {kept} were stored");
+    assert!(
+        kept >= reported as usize,
+        "{reported} characters were reported as saved, but only {kept} were stored"
+    );
     stage.service.start();
     let mut back = Ws::with_doc(&stage.address(), "notes?saved=1", ana.into_doc()).await;
     back.sync().await;

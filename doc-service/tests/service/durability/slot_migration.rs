@@ -27,12 +27,12 @@ fn node_id(wire: &mut BlockingConnection) -> String {
 /// node has received a message from every peer since the given time.
 fn cluster_view(port: u16, since_ms: u64) -> Option<BTreeSet<String>> {
     let nodes = BlockingConnection::connect(port).call(&["CLUSTER", "NODES"]);
-    let told = |line: &str| {
+    let reported = |line: &str| {
         let fields: Vec<&str> = line.split(' ').collect();
-        let heard = fields[2].contains("myself") || fields[5].parse::<u64>().unwrap() > since_ms;
-        heard.then(|| [&[fields[0], fields[6]], &fields[8..]].concat().join(" "))
+        let received = fields[2].contains("myself") || fields[5].parse::<u64>().unwrap() > since_ms;
+        received.then(|| [&[fields[0], fields[6]], &fields[8..]].concat().join(" "))
     };
-    nodes.as_str().unwrap().lines().map(told).collect()
+    nodes.as_str().unwrap().lines().map(reported).collect()
 }
 
 /// Slot migration method.

@@ -23,10 +23,10 @@ fn run(program: &str, arguments: &[&str]) -> (bool, String) {
 
 /// Runs `backup` or `restore` on the test cluster.
 #[track_caller]
-fn run_subcommand(stage: &ServiceFixture, words: &[&str]) {
+fn run_subcommand(stage: &ServiceFixture, arguments: &[&str]) {
     let (url, objects) = (stage.cluster.url(), new_object_store(stage.cluster.dir().path()));
     let (is_done, printed) =
-        run(binary::SERVER, &[words, &["--cluster", &url, "--objects", &objects]].concat());
+        run(binary::SERVER, &[arguments, &["--cluster", &url, "--objects", &objects]].concat());
     assert!(is_done, "{printed}");
 }
 
@@ -138,8 +138,9 @@ fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
     ana.request(&format!("POST /trash/{trashed}/restore"), NULL);
     assert_eq!(ana.read(&trashed), "one");
 
-    let assert_fails = |words: &[&str], why| {
-        let (is_done, printed) = run(binary::SERVER, &[words, &["--cluster", &new.cluster.url()]].concat());
+    let assert_fails = |arguments: &[&str], why| {
+        let (is_done, printed) =
+            run(binary::SERVER, &[arguments, &["--cluster", &new.cluster.url()]].concat());
         assert!(!is_done && printed.contains(why), "{printed}");
     };
     assert_fails(&["backup", &full, "--since", &third], "cannot replace 1.zip");
@@ -337,7 +338,7 @@ fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
     assert!(refused.status == 500 && refused.error().contains("need repair"), "{refused:?}");
     assert_eq!(user.read("notes"), "the words of notes");
     wait::until("the health check reports the damaged document", || {
-        user.get("/healthz")["damage"].as_str().is_some_and(|words| words.contains("\"plan\""))
+        user.get("/healthz")["damage"].as_str().is_some_and(|arguments| arguments.contains("\"plan\""))
     });
     let (is_healthy, printed) =
         run(binary::SERVER, &["doctor", "--data", data, "--listen", &service.address()]);

@@ -155,9 +155,9 @@ async fn service_works_without_access_to_the_config_command() {
     service.start();
     assert!(durability_guarantee(&service).contains("in memory only"));
     save(&mut Ws::join(&service.address(), "notes?saved=1").await, "one").await;
-    for (command, words) in [("info", "+info"), ("xadd", "xadd"), ("spublish", "spublish")] {
+    for (command, message) in [("info", "+info"), ("xadd", "xadd"), ("spublish", "spublish")] {
         allow(&format!("-{command}"));
-        assert!(unhealthy_reason(&service).contains(words), "{command}");
+        assert!(unhealthy_reason(&service).contains(message), "{command}");
         allow(&format!("+{command}"));
     }
     durability_guarantee(&service);

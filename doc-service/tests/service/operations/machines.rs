@@ -144,14 +144,14 @@ impl Deployment {
     }
 
     /// Waits until `doctor` prints this string on a machine.
-    fn wait_for_doctor(&self, machine: u8, words: &str) {
+    fn wait_for_doctor(&self, machine: u8, message: &str) {
         let (deadline, [.., doctor]) = (Instant::now() + 3 * wait::TIMEOUT, commands::<5>("Add machines"));
         loop {
-            let (Ok(said) | Err(said)) = self.servers.try_run(machine, &doctor);
-            if said.contains(words) {
+            let (Ok(output) | Err(output)) = self.servers.try_run(machine, &doctor);
+            if output.contains(message) {
                 return;
             }
-            assert!(Instant::now() < deadline, "doctor does not say {words:?}:\n{said}");
+            assert!(Instant::now() < deadline, "doctor does not say {message:?}:\n{output}");
             std::thread::sleep(TYPING_PAUSE);
         }
     }
@@ -174,7 +174,7 @@ impl Deployment {
     fn wait_for_progress(&self, what: &str, gone: Option<u8>) {
         let before = self.record.lock().saved.each_ref().map(Vec::len);
         wait::until(&format!("everybody saves after {what}"), || {
-            self.record.lock().saved.iter().zip(before).all(|(words, before)| words.len() > before + 1)
+            self.record.lock().saved.iter().zip(before).all(|(message, before)| message.len() > before + 1)
         });
         let record = &mut *self.record.lock();
         println!("{what}: the longest wait for saved was {:?}", std::mem::take(&mut record.longest_wait));
@@ -186,10 +186,10 @@ impl Deployment {
         self.is_done.store(true, Ordering::Relaxed);
         self.runtime.block_on(std::mem::take(&mut self.people).join_all());
         let record = self.record.lock();
-        for (person, words) in record.saved.iter().enumerate() {
+        for (person, message) in record.saved.iter().enumerate() {
             let id = DOCUMENTS[person % DOCUMENTS.len()];
             let text = self.request(machine, &format!("GET /documents/{id}/content?as=text"), None).body;
-            let lost: Vec<_> = words.iter().filter(|word| text.matches(*word).count() != 1).collect();
+            let lost: Vec<_> = message.iter().filter(|word| text.matches(*word).count() != 1).collect();
             assert!(lost.is_empty(), "{id} has missing or duplicated words: {lost:?}");
         }
         println!("all {} saved words are there", record.saved.iter().map(Vec::len).sum::<usize>());

@@ -3,7 +3,7 @@
 //! snapshots and replicas must match.
 //!
 //! Half of the typists go through two services, and the rest use the cluster directly. `cargo xtask sim
-//! processes` runs this for minutes, configured through `RUSTIDOCS_SECONDS`, `RUSTIDOCS_AWAY_SECONDS` and
+//! processes` runs this for minutes, configured through `RUSTIDOCS_SECONDS`, `RUSTIDOCS_DOWNTIME_SECONDS` and
 //! `RUSTIDOCS_SEED`.
 //!
 //! # Layout
@@ -42,7 +42,7 @@ const BETWEEN_FAULTS: Duration = Duration::from_secs(5);
 /// Duration of fault injection in normal and deep test runs, in seconds.
 const SECONDS: (u64, u64) = (15, 60);
 /// How long a replica stays down while the cluster is under load, in seconds.
-const AWAY_SECONDS: u64 = 5;
+const DOWNTIME_SECONDS: u64 = 5;
 /// Minimum rate of saved words per second for a run to be valid.
 const WORDS_PER_SECOND_MIN: f64 = 200.0;
 /// Minimum and maximum time that the target process is down or paused, in milliseconds. The maximum is 2.5
@@ -125,7 +125,7 @@ impl Fault {
 fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
     let seed = test_seed();
     let seconds = env_or("RUSTIDOCS_SECONDS", cases(SECONDS.0, SECONDS.1));
-    let away = Duration::from_secs(env_or("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));
+    let downtime = Duration::from_secs(env_or("RUSTIDOCS_DOWNTIME_SECONDS", DOWNTIME_SECONDS));
     println!("seed {seed}; again: cargo xtask sim processes --seed {seed} --seconds {seconds}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::start_rustidocs(3, 1);
@@ -174,7 +174,7 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
         );
         thread::sleep(next.saturating_duration_since(Instant::now()));
     }
-    check_replica_catch_up(&mut cluster, away, &oracle);
+    check_replica_catch_up(&mut cluster, downtime, &oracle);
     oracle.stop();
     let took = began.elapsed().as_secs_f64();
     let texts: Vec<(usize, String)> = typists

@@ -129,7 +129,7 @@ fn check_text(text: &str) -> Result<(), String> {
     }
     oracle.record_saved(0, "<0.1>".into(), Instant::now());
     let checked = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| oracle.check(0, "a copy", text)));
-    checked.map_err(|said| said.downcast_ref::<String>().cloned().unwrap_or_default())
+    checked.map_err(|panic| panic.downcast_ref::<String>().cloned().unwrap_or_default())
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn detects_lost_duplicated_and_unexpected_words() {
         ("<0.1>", "typed words are missing"),
         ("<0.<0.2>1>", "saved words were lost"),
     ] {
-        let said = check_text(text).unwrap_err();
-        assert!(said.contains(says), "{text}: {said}");
+        let panic = check_text(text).unwrap_err();
+        assert!(panic.contains(says), "{text}: {panic}");
     }
 }

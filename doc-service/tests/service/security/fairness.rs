@@ -38,13 +38,13 @@ fn connect(address: &str, head: &str) -> TcpStream {
 }
 
 /// Reads until the given byte sequence is received.
-fn read_until(socket: &mut TcpStream, words: &str) {
-    let mut heard = Vec::new();
-    while !heard.ends_with(words.as_bytes()) {
+fn read_until(socket: &mut TcpStream, message: &str) {
+    let mut received = Vec::new();
+    while !received.ends_with(message.as_bytes()) {
         let mut byte = [0];
         let read = socket.read_exact(&mut byte);
-        assert!(read.is_ok(), "no {words:?} in {:?}", String::from_utf8_lossy(&heard));
-        heard.extend(byte);
+        assert!(read.is_ok(), "no {message:?} in {:?}", String::from_utf8_lossy(&received));
+        received.extend(byte);
     }
 }
 

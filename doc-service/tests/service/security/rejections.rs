@@ -23,7 +23,7 @@ struct RejectionCase {
     headers: Vec<(&'static str, String)>,
     body: Option<Value>,
     status: u16,
-    words: &'static str,
+    message: &'static str,
 }
 
 fn row(
@@ -32,13 +32,13 @@ fn row(
     token: &str,
     body: Option<Value>,
     status: u16,
-    words: &'static str,
+    message: &'static str,
 ) -> RejectionCase {
     let (method, path) = request.split_once(' ').unwrap();
     let method =
         ["GET", "POST", "PUT", "PATCH", "DELETE"].into_iter().find(|known| *known == method).unwrap();
     let headers = vec![("authorization", format!("Bearer {token}"))];
-    RejectionCase { what, method, path: path.to_owned(), headers, body, status, words }
+    RejectionCase { what, method, path: path.to_owned(), headers, body, status, message }
 }
 
 fn claims(scope: &str, name: &str, role: &str) -> Value {
@@ -217,8 +217,8 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     let mut add = |request: &str, body: &Value, refusals: &[(&String, u16, &'static str)]| {
         let body = Some(body.clone()).filter(|body| !body.is_null());
         rows.push(row("without a token", request, "", body.clone(), 401, "token is required"));
-        rows.extend(refusals.iter().map(|(token, status, words)| {
-            row("beyond the role", request, token, body.clone(), *status, words)
+        rows.extend(refusals.iter().map(|(token, status, message)| {
+            row("beyond the role", request, token, body.clone(), *status, message)
         }));
     };
     for (request, body) in [
@@ -309,8 +309,8 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
 /// Invalid requests and disallowed origins.
 fn invalid_request_cases() -> Vec<RejectionCase> {
     let link = |json: Value| Some(json);
-    let from = |what, request: &str, header: &'static str, value: &str, words| {
-        let mut row = row(what, request, &admin_token(), Some(json!({ "kind": "text" })), 403, words);
+    let from = |what, request: &str, header: &'static str, value: &str, message| {
+        let mut row = row(what, request, &admin_token(), Some(json!({ "kind": "text" })), 403, message);
         row.headers.push((header, value.to_owned()));
         row
     };
@@ -470,21 +470,21 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
         .map(|(name, role)| TestUser::admin(&stage.service).add_member(name, role));
     let (address, before) = (stage.address(), state(&stage));
     let mut rows = Vec::new();
-    for (what, token, words) in bad_tokens(&revoked) {
-        rows.push(row(what, "GET /documents/notes", &token, None, 401, words));
-        rows.push(row(what, "GET /documents/notes/events", &token, None, 401, words));
-        rows.push(row(what, "DELETE /documents/notes", &token, None, 401, words));
+    for (what, token, message) in bad_tokens(&revoked) {
+        rows.push(row(what, "GET /documents/notes", &token, None, 401, message));
+        rows.push(row(what, "GET /documents/notes/events", &token, None, 401, message));
+        rows.push(row(what, "DELETE /documents/notes", &token, None, 401, message));
     }
     rows.extend(insufficient_token_cases());
     rows.extend(insufficient_role_cases(&members));
     rows.extend(invalid_request_cases());
     println!("{} requests", rows.len());
-    for RejectionCase { what, method, path, headers, body, status, words } in rows {
+    for RejectionCase { what, method, path, headers, body, status, message } in rows {
         let headers: Vec<(&str, &str)> =
             headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
         let answer = send(&address, method, &path, &headers, body);
         assert_eq!(answer.status, status, "{what}: {method} {path}: {answer:?}");
-        assert!(answer.error().contains(words), "{what}: {method} {path}: {answer:?}");
+        assert!(answer.error().contains(message), "{what}: {method} {path}: {answer:?}");
         assert!(!answer.head.to_lowercase().contains("access-control"), "{what}: {answer:?}");
         assert!(!answer.body.contains("eyJ"), "the response leaked a token: {what}: {answer:?}");
         assert_eq!(state(&stage), before, "{what}");
@@ -493,7 +493,7 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
     // WebSockets stay open for two seconds, so run them all concurrently.
     let tokens = bad_tokens(&revoked).into_iter().filter(|(_, token, _)| token.len() < 4_000);
     let mut sockets: Vec<(&str, &str, String, bool, u16, &str)> =
-        tokens.map(|(what, token, words)| (what, "notes", token, false, 4401, words)).collect();
+        tokens.map(|(what, token, message)| (what, "notes", token, false, 4401, message)).collect();
     let read = grants("document", "notes", "read");
     let team = grants("workspace", "team", "write");
     sockets.extend([
@@ -502,7 +502,7 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
         ("no document in a workspace", "nothing", team, false, 4403, "does not grant access"),
         ("a reader types", "notes", read, true, 4403, "permission to edit"),
     ]);
-    join_all(sockets.into_iter().map(|(what, id, token, types, code, words)| {
+    join_all(sockets.into_iter().map(|(what, id, token, types, code, message)| {
         let address = &address;
         async move {
             let mut ws = Ws::connect(address, &format!("{id}?token={token}")).await;
@@ -510,7 +510,7 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
                 ws.send(&Message::Update(&append_text(&new_doc(), "mine")).encode()).await;
             }
             let closed = ws.wait_closed().await;
-            assert!(closed.code == code && closed.reason.contains(words), "{what}: {closed:?}");
+            assert!(closed.code == code && closed.reason.contains(message), "{what}: {closed:?}");
         }
     }))
     .await;

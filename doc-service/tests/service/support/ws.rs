@@ -25,10 +25,10 @@ pub(crate) struct Ws {
     pub(crate) saved_edits: u64,
     /// The clock up to which this client's edits have been echoed without gaps. If the document has older
     /// edits, this is `None` until the first echo.
-    heard_own: Option<u32>,
+    echoed: Option<u32>,
     /// Clock ranges of this client's edits that were echoed after a gap. A service publishes over two
     /// connections, so edits can arrive out of order.
-    heard_ahead: BTreeMap<u32, u32>,
+    echoed_ahead: BTreeMap<u32, u32>,
 }
 
 /// Close code and reason.
@@ -60,10 +60,10 @@ impl Ws {
             doc,
             saved: StateVector::new(),
             saved_edits: 0,
-            heard_own: None,
-            heard_ahead: BTreeMap::new(),
+            echoed: None,
+            echoed_ahead: BTreeMap::new(),
         };
-        ws.heard_own = (ws.own_clock().1 == 0).then_some(0);
+        ws.echoed = (ws.own_clock().1 == 0).then_some(0);
         Some(ws)
     }
 
@@ -128,7 +128,7 @@ impl Ws {
 
     /// Waits until this client's edits have been echoed (*seen*). Deletions have no clock and are ignored.
     pub(crate) async fn wait_for_echo(&mut self) {
-        while self.heard_own.unwrap_or(0) < self.own_clock().1 {
+        while self.echoed.unwrap_or(0) < self.own_clock().1 {
             if let Err(closed) = self.receive().await {
                 panic!("{closed:?} while waiting for the edit to be echoed");
             }
@@ -198,7 +198,7 @@ impl Ws {
             tokio::select! {
                 biased;
                 () = sleep_until(moment) => return,
-                heard = self.receive() => drop(heard.expect("the connection should stay open")),
+                received = self.receive() => drop(received.expect("the connection should stay open")),
             }
         }
     }
@@ -233,12 +233,12 @@ impl Ws {
 
     fn record_echo(&mut self, from: u32, to: u32) {
         if from < to {
-            self.heard_ahead.insert(from, to);
+            self.echoed_ahead.insert(from, to);
         }
-        while let Some(next) = self.heard_ahead.first_entry()
-            && self.heard_own.is_none_or(|heard| *next.key() <= heard)
+        while let Some(next) = self.echoed_ahead.first_entry()
+            && self.echoed.is_none_or(|received| *next.key() <= received)
         {
-            self.heard_own = self.heard_own.max(Some(next.remove()));
+            self.echoed = self.echoed.max(Some(next.remove()));
         }
     }
 }

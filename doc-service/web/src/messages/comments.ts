@@ -15,7 +15,7 @@ export const comments = {
   selectFirst: { text: tr('Select some text first.'), sheet: tr('Select a cell first.') },
   tooLong: (count: number) => tr('Comments and quoted text are limited to {count} characters each.', { count }),
   tooMany: tr('Too many unsent comments. Reconnect to add more.'),
-  goTo: (words: string) => tr('Go to {words}', { words }),
+  goTo: (text: string) => tr('Go to {text}', { text }),
   deleteWords: tr('Delete this text'),
   replaceWith: tr('Replace with'),
   yourComment: tr('Your comment'),

@@ -101,6 +101,6 @@ export const formatting = {
     second: tr('Second value'),
     missing: tr('Enter a value for this condition.'),
     add: tr('Add'),
-    remove: (words: string) => tr('Remove {words}', { words }),
+    remove: (description: string) => tr('Remove {description}', { description }),
   },
 }

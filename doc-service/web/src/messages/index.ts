@@ -30,7 +30,7 @@ export const messages = {
   noDocuments: tr('No documents yet'),
   noDocumentsHint: tr('Create a document or spreadsheet, then share the link to edit together.'),
   searching: tr('Searching…'),
-  nothingFound: (words: string) => tr('No results for “{words}”.', { words }),
+  nothingFound: (query: string) => tr('No results for “{query}”.', { query }),
   showOlder: tr('Show older documents'),
   noList: tr('You don’t have access to the document list'),
   invited: tr('Documents shared with you:'),

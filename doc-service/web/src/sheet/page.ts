@@ -392,7 +392,7 @@ export class SheetPage {
     if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(this.model.selection.active)
   }
 
-  private onRejected({ n, code, words: reason }: NoticeView): void {
+  private onRejected({ n, code, message: reason }: NoticeView): void {
     if (code === 'extended')
       return this.notify(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
     if (code === 'removed')

@@ -154,7 +154,7 @@ export type Index = string | number;
 
 export type NamedRangeView = { name: string, formula: string, };
 
-export type NoticeView = { n: number, code: string, words: string, };
+export type NoticeView = { n: number, code: string, message: string, };
 
 export type NumberFormatOption = { choice: Choice, code?: string, example: string, };
 

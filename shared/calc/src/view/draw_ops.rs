@@ -105,7 +105,7 @@ pub(super) fn svg(marks: &[DrawOp]) -> String {
             }
             DrawOp::Text { clip, at: [x, y], size, cell } => {
                 let color = cell.color.as_deref().filter(|color| rgb(color).is_some()).unwrap_or("#000");
-                let words = [
+                let text = [
                     (cell.align == Align::Center, r#" text-anchor="middle""#),
                     (cell.align == Align::Right, r#" text-anchor="end""#),
                     (cell.bold, r#" font-weight="bold""#),
@@ -114,7 +114,7 @@ pub(super) fn svg(marks: &[DrawOp]) -> String {
                     (cell.strike, r#" text-decoration="line-through""#),
                 ];
                 let look: String =
-                    words.into_iter().filter(|(is_so, _)| *is_so).map(|(_, word)| word).collect();
+                    text.into_iter().filter(|(is_so, _)| *is_so).map(|(_, word)| word).collect();
                 write!(
                     out,
                     r#"<svg {}><text x="{:.1}" y="{:.1}" font-size="{size:.1}" font-family="{}" fill="{color}" xml:space="preserve"{look}>{}</text></svg>"#,

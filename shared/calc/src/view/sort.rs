@@ -118,9 +118,9 @@ mod tests {
     }
 
     fn exchange_updates([ana, ben]: &mut [SheetDocument; 2]) {
-        let news = ana.document().encode_since(&ben.document().state_vector()).unwrap();
+        let delta = ana.document().encode_since(&ben.document().state_vector()).unwrap();
         let others = ben.document().encode_since(&ana.document().state_vector()).unwrap();
-        assert!(ben.apply(&[&news]).1.iter().chain(&ana.apply(&[&others]).1).all(Result::is_ok));
+        assert!(ben.apply(&[&delta]).1.iter().chain(&ana.apply(&[&others]).1).all(Result::is_ok));
     }
 
     #[test]

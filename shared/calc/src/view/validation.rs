@@ -16,7 +16,7 @@ const READ_CELLS_MAX: usize = 20_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DropdownList {
     /// The list items, without duplicates.
-    pub words: Vec<DropdownItem>,
+    pub items: Vec<DropdownItem>,
     /// True if other input is rejected.
     pub strict: bool,
     /// The list's source, as typed.
@@ -48,7 +48,7 @@ impl Values {
     pub fn dropdown(&self, workbook: &Workbook, sheet: &str, at: Position) -> Option<DropdownList> {
         let choices = workbook.validation_at(sheet, at)?;
         let source = workbook.validation_input(sheet, choices);
-        Some(DropdownList { words: self.dropdown_items(workbook, choices)?, strict: choices.strict, source })
+        Some(DropdownList { items: self.dropdown_items(workbook, choices)?, strict: choices.strict, source })
     }
 
     /// Validates cell input. Formulas and empty input are always valid.
@@ -63,7 +63,7 @@ impl Values {
             return ValidationResult::Listed;
         }
         match self.dropdown(workbook, sheet, at) {
-            Some(offer) if !offer.words.iter().any(|word| read(&word.typed) == typed) => {
+            Some(offer) if !offer.items.iter().any(|word| read(&word.typed) == typed) => {
                 if offer.strict {
                     ValidationResult::Refused
                 } else {
@@ -77,9 +77,9 @@ impl Values {
     /// Returns the items of a dropdown list, or `None` if its source range was deleted or is too large.
     fn dropdown_items(&self, workbook: &Workbook, choices: &DataValidation) -> Option<Vec<DropdownItem>> {
         let stored = match &choices.source {
-            ValidationSource::Words(words) => {
+            ValidationSource::Items(items) => {
                 let word = |word: &String| DropdownItem { shown: word.clone(), typed: word.clone() };
-                return Some(words.iter().map(word).collect());
+                return Some(items.iter().map(word).collect());
             }
             ValidationSource::Cells(stored) => stored,
         };
@@ -112,8 +112,8 @@ impl Values {
             Some(DropdownItem { shown: self.display_text(sheet, key), typed })
         };
         let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
-        let words = keys.filter_map(word).filter(|word| !word.shown.is_empty());
-        Some(words.filter(|word| seen.insert(word.shown.clone())).collect())
+        let items = keys.filter_map(word).filter(|word| !word.shown.is_empty());
+        Some(items.filter(|word| seen.insert(word.shown.clone())).collect())
     }
 }
 
@@ -143,8 +143,8 @@ mod tests {
         document.set_validation("s0", range("B1", "B9"), "yes, no", false).unwrap();
         document.insert_dimension("s0", Axis::Row, 0, 1).unwrap();
         let offer = values.dropdown(document.workbook(), "s0", at("A2")).unwrap();
-        let words: Vec<_> = offer.words.iter().map(|word| (&*word.shown, &*word.typed)).collect();
-        assert_eq!((&words[..], &*offer.source), (&[("1,200", "1200"), ("oak", "oak")][..], "=Sheet1!D2:D4"));
+        let items: Vec<_> = offer.items.iter().map(|word| (&*word.shown, &*word.typed)).collect();
+        assert_eq!((&items[..], &*offer.source), (&[("1,200", "1200"), ("oak", "oak")][..], "=Sheet1!D2:D4"));
         assert_eq!(
             ["1200", "oak", "", "=1+1"].map(|typed| fit(&document, "A2", typed)),
             [ValidationResult::Listed; 4]
@@ -164,18 +164,18 @@ mod tests {
     #[test]
     fn replacing_a_dropdown_list_can_be_undone() {
         let mut document = SheetDocument::new(7).unwrap();
-        let words = |document: &SheetDocument, name: &str| {
+        let items = |document: &SheetDocument, name: &str| {
             let offer = Values::default().dropdown(document.workbook(), "s0", at(name));
-            let words = offer.map(|offer| offer.words).unwrap_or_default().into_iter();
-            words.map(|word| word.shown).collect::<Vec<_>>().join(" ")
+            let items = offer.map(|offer| offer.items).unwrap_or_default().into_iter();
+            items.map(|word| word.shown).collect::<Vec<_>>().join(" ")
         };
         document.set_validation("s0", range("A1", "A9"), "a, b", true).unwrap();
         document.set_validation("s0", range("A2", "A3"), "c", true).unwrap();
         document.set_validation("s0", range("A3", "A3"), "", true).unwrap();
-        assert_eq!(["A1", "A2", "A3"].map(|name| words(&document, name)), ["a b", "c", ""]);
+        assert_eq!(["A1", "A2", "A3"].map(|name| items(&document, name)), ["a b", "c", ""]);
         document.set_validation("s0", range("A1", "B9"), "", true).unwrap();
-        assert_eq!(["A1", "A2", "A3"].map(|name| words(&document, name)), ["", "", ""]);
+        assert_eq!(["A1", "A2", "A3"].map(|name| items(&document, name)), ["", "", ""]);
         document.undo().unwrap();
-        assert_eq!(["A1", "A2", "A3"].map(|name| words(&document, name)), ["a b", "c", ""]);
+        assert_eq!(["A1", "A2", "A3"].map(|name| items(&document, name)), ["a b", "c", ""]);
     }
 }

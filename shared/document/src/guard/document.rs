@@ -183,9 +183,9 @@ impl Document {
             return Ok((applied?, None));
         }
         self.deletions.take();
-        let news = engine::apply_with_diff(&self.doc, decoded).inspect_err(|_| self.broken = true)?;
-        let news = news.map(|news| self.unwrap_update(news)).transpose()?;
-        Ok((applied?, news))
+        let delta = engine::apply_with_diff(&self.doc, decoded).inspect_err(|_| self.broken = true)?;
+        let delta = delta.map(|delta| self.unwrap_update(delta)).transpose()?;
+        Ok((applied?, delta))
     }
 
     /// Applies multiple updates in one transaction, and returns one result per update.

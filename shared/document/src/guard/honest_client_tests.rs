@@ -62,8 +62,8 @@ impl HonestClient {
 
     fn sync_from(&self, other: &HonestClient) {
         let known = self.doc.transact().state_vector();
-        let news = other.doc.transact().encode_state_as_update_v1(&known);
-        self.receive(&news);
+        let delta = other.doc.transact().encode_state_as_update_v1(&known);
+        self.receive(&delta);
     }
 
     fn read(&self) -> String {

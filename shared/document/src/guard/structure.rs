@@ -22,7 +22,7 @@ use super::order::{Order, OrderEntry, OrderRejection};
 use crate::DocumentKind;
 use crate::roots::{CONTENT, META, OF_SHEET};
 use crate::update::UpdateValidationError;
-use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSAID, XML_TEXT};
+use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSPECIFIED, XML_TEXT};
 use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
 use crate::update::wrap::WrapExceptions;
 
@@ -46,7 +46,7 @@ struct List {
 }
 
 const NO_LIST: List =
-    List { hash: 0, depth: 0, keyed: false, kind: UNSAID, in_sheet: false, forgotten: true };
+    List { hash: 0, depth: 0, keyed: false, kind: UNSPECIFIED, in_sheet: false, forgotten: true };
 
 /// The reason a block cannot be assigned to a list.
 enum PlacementError {
@@ -395,7 +395,7 @@ impl Structure {
             hash: self.hash((name, key)),
             depth: 0,
             keyed: key.is_some(),
-            kind: UNSAID,
+            kind: UNSPECIFIED,
             in_sheet: self.kind == DocumentKind::Sheet && OF_SHEET.contains(&name),
             forgotten: false,
         }

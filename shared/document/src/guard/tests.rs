@@ -121,10 +121,10 @@ fn deduplicated_update_is_self_contained() {
     insert(&ana, 4, " world");
     delete(&ana, 0, 1);
     let everything = ana.transact().encode_state_as_update_v1(&yrs::StateVector::default());
-    let (applied, news) = document.apply_with_delta(&everything).unwrap();
-    let news = news.unwrap();
-    assert!(applied == ApplyOutcome::New && news.len() < everything.len(), "{news:?} of {everything:?}");
-    assert_eq!(other.apply(&news), Ok(ApplyOutcome::New));
+    let (applied, delta) = document.apply_with_delta(&everything).unwrap();
+    let delta = delta.unwrap();
+    assert!(applied == ApplyOutcome::New && delta.len() < everything.len(), "{delta:?} of {everything:?}");
+    assert_eq!(other.apply(&delta), Ok(ApplyOutcome::New));
     assert_eq!((document_text(&document), document_text(&other)), ("llo world".into(), "llo world".into()));
     assert_eq!(
         document.apply_with_delta(&everything),
@@ -399,8 +399,8 @@ proptest! {
             if syncs {
                 // Apply the edits that the other clients have published.
                 let known = doc.transact().state_vector();
-                let news = bare.transact().encode_state_as_update_v1(&known);
-                doc.transact_mut().apply_update(yrs::Update::decode_v1(&news).unwrap()).unwrap();
+                let delta = bare.transact().encode_state_as_update_v1(&known);
+                doc.transact_mut().apply_update(yrs::Update::decode_v1(&delta).unwrap()).unwrap();
             }
             let update = {
                 let mut txn = doc.transact_mut();

@@ -266,11 +266,11 @@ fn text_nodes(nodes: &[RichTextNode]) -> Vec<NewChild> {
             [shared_type(MAP, [properties], Vec::new()), NewChild::Letters(letters.to_owned())]
         };
         for piece in letters.split_inclusive(['\n', '\t']) {
-            let words = piece.trim_end_matches(['\n', '\t']);
-            if !words.is_empty() {
-                children.extend(text("text", 0, words));
+            let content = piece.trim_end_matches(['\n', '\t']);
+            if !content.is_empty() {
+                children.extend(text("text", 0, content));
             }
-            match &piece[words.len()..] {
+            match &piece[content.len()..] {
                 "\n" => children.push(line_break()),
                 "\t" => children.extend(text("tab", UNMERGEABLE, "\t")),
                 _ => {}

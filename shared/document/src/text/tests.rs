@@ -13,9 +13,9 @@ fn new_replicas(count: u64) -> Vec<TextDocument> {
 
 /// Syncs `to` with `from` and checks that the returned deltas produce the same text.
 fn sync(from: &TextDocument, to: &mut TextDocument) {
-    let news = from.document().encode_since(&to.document().state_vector()).unwrap();
+    let delta = from.document().encode_since(&to.document().state_vector()).unwrap();
     let mut shown = to.visible().clone();
-    let (steps, results) = to.apply(&[&news]);
+    let (steps, results) = to.apply(&[&delta]);
     assert!(results.iter().all(Result::is_ok), "{results:?}");
     shown.apply(&steps);
     assert_eq!(shown, *to.visible());
@@ -195,9 +195,9 @@ proptest! {
                 UserAction::Undo(who) => drop(all[who].undo().unwrap()),
                 UserAction::Redo(who) => drop(all[who].redo().unwrap()),
                 UserAction::Sync { from, to } if from != to => {
-                    let news = all[from].document().encode_since(&all[to].document().state_vector()).unwrap();
+                    let delta = all[from].document().encode_since(&all[to].document().state_vector()).unwrap();
                     let mut shown = all[to].visible().clone();
-                    let (steps, results) = all[to].apply(&[&news]);
+                    let (steps, results) = all[to].apply(&[&delta]);
                     prop_assert!(results.iter().all(Result::is_ok), "{:?}", results);
                     shown.apply(&steps);
                     prop_assert_eq!(&shown, all[to].visible());
@@ -211,8 +211,8 @@ proptest! {
         for _ in 0..2 {
             for (from, to) in [(0, 1), (1, 2), (2, 0), (0, 1)] {
                 let (from_index, to_index) = (from, to);
-                let news = all[from_index].document().encode_since(&all[to_index].document().state_vector()).unwrap();
-                all[to_index].apply(&[&news]);
+                let delta = all[from_index].document().encode_since(&all[to_index].document().state_vector()).unwrap();
+                all[to_index].apply(&[&delta]);
             }
         }
         let read: Vec<String> = all.iter().map(|person| person.visible().to_string()).collect();

@@ -37,7 +37,7 @@ pub(crate) const XML_FRAGMENT: u8 = 4;
 pub(crate) const XML_HOOK: u8 = 5;
 pub(crate) const XML_TEXT: u8 = 6;
 /// The tag used for root types, since an update does not specify their kind.
-pub(crate) const UNSAID: u8 = 255;
+pub(crate) const UNSPECIFIED: u8 = 255;
 
 /// Content of an item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

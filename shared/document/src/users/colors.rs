@@ -14,11 +14,11 @@ use super::collaborator::{Collaborator, PALETTE};
 /// lowest client id wins. Sessions of the same user (see [`Collaborator::key`]) share a color.
 pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
     people.sort_by_key(|(client, _)| *client);
-    let said: BTreeSet<String> = people.iter().map(|(_, person)| person.color.clone()).collect();
+    let claimed: BTreeSet<String> = people.iter().map(|(_, person)| person.color.clone()).collect();
     let mut given: BTreeMap<String, String> = BTreeMap::new();
     let mut taken: BTreeSet<String> = BTreeSet::new();
     for (_, person) in people {
-        let color = given.get(&person.key()).cloned().unwrap_or_else(|| color_for(person, &taken, &said));
+        let color = given.get(&person.key()).cloned().unwrap_or_else(|| color_for(person, &taken, &claimed));
         taken.insert(color.clone());
         given.insert(person.key(), color.clone());
         person.color = color;
@@ -27,15 +27,15 @@ pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
 
 /// Returns the requested color, or the next free color in the palette. Prefers colors that no one has
 /// requested, so that other users' colors do not change.
-fn color_for(person: &Collaborator, taken: &BTreeSet<String>, said: &BTreeSet<String>) -> String {
+fn color_for(person: &Collaborator, taken: &BTreeSet<String>, claimed: &BTreeSet<String>) -> String {
     if !taken.contains(&person.color) {
         return person.color.clone();
     }
     let start = PALETTE.iter().position(|color| *color == person.color).unwrap_or(0);
     let from_here = || PALETTE.iter().cycle().skip(start).take(PALETTE.len());
     let free = |color: &&&str| !taken.contains(**color);
-    let unsaid = from_here().filter(free).find(|color| !said.contains(**color));
-    unsaid
+    let unclaimed = from_here().filter(free).find(|color| !claimed.contains(**color));
+    unclaimed
         .or_else(|| from_here().find(free))
         .map_or_else(|| person.color.clone(), |color| (*color).to_owned())
 }

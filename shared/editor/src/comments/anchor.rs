@@ -248,8 +248,8 @@ impl CellAnchor {
 }
 
 /// Returns the byte offset of a substring if it occurs exactly once.
-fn find_unique(text: &str, words: &str) -> Option<usize> {
-    let first = text.find(words)?;
-    let next = first + words.chars().next()?.len_utf8();
-    (!text[next..].contains(words)).then_some(first)
+fn find_unique(text: &str, quote: &str) -> Option<usize> {
+    let first = text.find(quote)?;
+    let next = first + quote.chars().next()?.len_utf8();
+    (!text[next..].contains(quote)).then_some(first)
 }

@@ -248,10 +248,10 @@ fn start_thread(
 ) -> Result<Thread, CommentError> {
     check_length(anchor.quote())?;
     check_length(suggestion.as_deref().unwrap_or_default())?;
-    let words = match (&anchor, &suggestion) {
+    let text = match (&anchor, &suggestion) {
         (CommentAnchor::Cell(_), Some(_)) => "suggestions are only available in text documents",
         (CommentAnchor::Text(anchor), _) if anchor.quote.is_empty() => "the quoted text is empty",
-        (_, Some(words)) if words == anchor.quote() => "the suggestion is identical to the current text",
+        (_, Some(text)) if text == anchor.quote() => "the suggestion is identical to the current text",
         (_, None) if first.text.trim().is_empty() => EMPTY,
         _ => {
             let (id, state, comments) = (first.id.clone(), ThreadState::Open, vec![first]);
@@ -267,7 +267,7 @@ fn start_thread(
             });
         }
     };
-    Err(CommentError::Invalid(words))
+    Err(CommentError::Invalid(text))
 }
 
 fn check_length(text: &str) -> Result<(), CommentError> {

@@ -23,8 +23,8 @@ fn named_author(name: &str) -> Author {
 fn comment_anchor_never_resolves_to_unrelated_text() {
     for case in include_str!("anchors.tsv").lines().skip(1) {
         let columns: Vec<_> = case.split('\t').skip(1).map(parse_marked).collect();
-        let [(first, words), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };
-        let anchor = Locator::new(first).anchor(words.clone().unwrap()).unwrap();
+        let [(first, text), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };
+        let anchor = Locator::new(first).anchor(text.clone().unwrap()).unwrap();
         assert_eq!(Locator::new(later).resolve_range(&anchor, followed.clone()), *due, "{case}");
     }
 }
@@ -59,8 +59,8 @@ fn mentions_match_longest_name_and_ignore_email_addresses() {
 
 #[test]
 fn commenter_cannot_moderate_threads() {
-    let (document, words) = parse_marked("on «Monday»");
-    let anchor = CommentAnchor::Text(Locator::new(&document).anchor(words.unwrap()).unwrap().into());
+    let (document, text) = parse_marked("on «Monday»");
+    let anchor = CommentAnchor::Text(Locator::new(&document).anchor(text.unwrap()).unwrap().into());
     let run = |id: &str, name, role, known: Option<Thread>, command: Value| {
         let by = Commenter { author: named_author(name), key: None, role, time: 1, mentions: Vec::new() };
         serde_json::from_value::<CommentAction>(command).unwrap().apply(id, known, &by)

@@ -125,7 +125,7 @@ pub enum Inline {
         /// The image URL, to be passed to [`Text::image`](super::Text::picture).
         address: String,
         /// The image's alt text.
-        words: String,
+        caption: String,
         /// The requested width in CSS pixels.
         width: Option<u16>,
     },
@@ -230,9 +230,9 @@ impl Builder {
             MarkdownToken::Math(math) => self.run(Inline::Math(math.replace('\n', " ")), false),
             MarkdownToken::Source(range) => self.source = range.clone(),
             MarkdownToken::Note(at) => self.run(Inline::Note(*at), false),
-            MarkdownToken::Picture { address, words, width } => {
+            MarkdownToken::Picture { address, caption, width } => {
                 self.run(
-                    Inline::Picture { address: address.clone(), words: words.clone(), width: *width },
+                    Inline::Picture { address: address.clone(), caption: caption.clone(), width: *width },
                     false,
                 );
             }
@@ -240,7 +240,7 @@ impl Builder {
                 self.end_paragraph();
                 for (index, heading) in all.headings.iter().enumerate() {
                     self.style = ParagraphStyle::Contents { level: heading.level, index };
-                    self.run(Inline::Text(heading.words.clone()), false);
+                    self.run(Inline::Text(heading.caption.clone()), false);
                     self.end_paragraph();
                 }
                 self.style = ParagraphStyle::Body;

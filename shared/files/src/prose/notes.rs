@@ -83,9 +83,9 @@ pub fn is_text(name: &str) -> bool {
 /// `after` only need to contain the two characters on either side of the insertion point.
 pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
     let markdown = markdown.trim_end();
-    let is_words = matches!(Parser::new_ext(markdown, OPTIONS).into_offset_iter().next(),
+    let is_text = matches!(Parser::new_ext(markdown, OPTIONS).into_offset_iter().next(),
         Some((Event::Start(Tag::Paragraph), range)) if range.end == markdown.len());
-    if is_words {
+    if is_text {
         return markdown.to_owned();
     }
     let missing = |around: &mut dyn Iterator<Item = char>| match (around.next(), around.next()) {

@@ -258,7 +258,7 @@ impl TextExport {
                 }
                 _ => continue,
             };
-            let words = text_until_end(events.by_ref().map(|(event, _)| event));
+            let text = text_until_end(events.by_ref().map(|(event, _)| event));
             let Some(embed) = embed else { continue };
             let table = self.tables.get(&embed.url());
             match (&embed, table.and_then(|lines| Some((lines, indent(&source[..range.start], &open)?)))) {
@@ -278,7 +278,7 @@ impl TextExport {
                 }
                 (Embed::Range { .. }, None) => losses.add(LossKind::Ranges, 1),
                 (Embed::Chart { .. }, _) if let Some(picture) = self.stored_as.get(&embed.url()) => {
-                    out.extend([&source[copied..range.start], &picture.markdown(&words)]);
+                    out.extend([&source[copied..range.start], &picture.markdown(&text)]);
                     copied = range.end;
                 }
                 (Embed::Chart { .. }, _) => losses.add(LossKind::Charts, 1),

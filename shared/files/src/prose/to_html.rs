@@ -54,14 +54,14 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
                 MarkdownToken::Math(math) => {
                     format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escape_markup(math))
                 }
-                MarkdownToken::Picture { address, words, width } => {
+                MarkdownToken::Picture { address, caption, width } => {
                     let width = width.map(|width| format!(" width=\"{width}\"")).unwrap_or_default();
                     let (picture, bytes) = text.image(address)?;
                     let data = STANDARD.encode(bytes);
                     format!(
                         "<img src=\"data:{};base64,{data}\" alt=\"{}\"{width}>",
                         picture.media_type,
-                        escape_markup(words)
+                        escape_markup(caption)
                     )
                 }
             };
@@ -83,11 +83,11 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
 }
 
 fn table_of_contents(headings: &[Heading]) -> String {
-    let entry = |Heading { level, words, id }: &Heading| {
+    let entry = |Heading { level, caption, id }: &Heading| {
         format!(
             "<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n",
             level - 1,
-            escape_markup(words)
+            escape_markup(caption)
         )
     };
     format!("<nav {SOURCE_ATTRIBUTE}=\"[TOC]\">\n{}</nav>\n", headings.iter().map(entry).collect::<String>())

@@ -29,7 +29,7 @@ pub(super) enum MarkdownToken<'a> {
     /// The table of contents.
     Contents,
     /// An image available in the [`TextExport`].
-    Picture { address: String, words: String, width: Option<u16> },
+    Picture { address: String, caption: String, width: Option<u16> },
     /// A footnote reference, as an index into [`ParsedMarkdown::notes`].
     Note(usize),
     /// Math, including the dollar signs.
@@ -40,7 +40,7 @@ pub(super) enum MarkdownToken<'a> {
 #[derive(Debug)]
 pub(super) struct Heading {
     pub(super) level: usize,
-    pub(super) words: String,
+    pub(super) caption: String,
     /// The heading's GitHub-style anchor: `First steps!` becomes `first-steps`.
     pub(super) id: String,
 }
@@ -97,8 +97,8 @@ impl<'a> ParsedMarkdown<'a> {
                     continue;
                 }
                 Event::Start(Tag::Image { dest_url, .. }) => {
-                    let words = text_until_end(events.by_ref().map(|(event, _)| event));
-                    push_image(dest_url, words, is_in_link, text, losses, out);
+                    let caption = text_until_end(events.by_ref().map(|(event, _)| event));
+                    push_image(dest_url, caption, is_in_link, text, losses, out);
                     continue;
                 }
                 Event::Start(Tag::Link { link_type, dest_url, .. }) => {
@@ -156,19 +156,19 @@ impl<'a> ParsedMarkdown<'a> {
     /// Collects the headings and assigns their ids. If an id occurs twice, the suffix `-1` is added to the
     /// second occurrence.
     fn assign_heading_ids(&mut self) {
-        let (mut taken, mut start, mut words) = (BTreeMap::<String, usize>::new(), 0, String::new());
+        let (mut taken, mut start, mut caption) = (BTreeMap::<String, usize>::new(), 0, String::new());
         for at in 0..self.body.len() {
             match &self.body[at] {
                 MarkdownToken::Event(Event::Start(Tag::Heading { .. })) => {
-                    (start, words) = (at, String::new())
+                    (start, caption) = (at, String::new())
                 }
-                MarkdownToken::Event(Event::Text(text) | Event::Code(text)) => words.push_str(text),
-                MarkdownToken::Event(Event::HardBreak) => words.push(' '),
-                MarkdownToken::Math(math) => words.push_str(math),
+                MarkdownToken::Event(Event::Text(text) | Event::Code(text)) => caption.push_str(text),
+                MarkdownToken::Event(Event::HardBreak) => caption.push(' '),
+                MarkdownToken::Math(math) => caption.push_str(math),
                 MarkdownToken::Event(Event::End(TagEnd::Heading(level))) => {
-                    let name = heading_id(&words, &mut taken);
+                    let name = heading_id(&caption, &mut taken);
                     let heading =
-                        Heading { level: *level as usize, words: std::mem::take(&mut words), id: name };
+                        Heading { level: *level as usize, caption: std::mem::take(&mut caption), id: name };
                     if let MarkdownToken::Event(Event::Start(Tag::Heading { id, .. })) = &mut self.body[start]
                     {
                         *id = Some(heading.id.clone().into());
@@ -182,8 +182,8 @@ impl<'a> ParsedMarkdown<'a> {
 }
 
 /// Returns a heading's id. `taken` counts the ids of the previous headings.
-pub(super) fn heading_id(words: &str, taken: &mut BTreeMap<String, usize>) -> String {
-    let name = words.trim().to_lowercase().replace(char::is_whitespace, "-");
+pub(super) fn heading_id(caption: &str, taken: &mut BTreeMap<String, usize>) -> String {
+    let name = caption.trim().to_lowercase().replace(char::is_whitespace, "-");
     let name = name.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "");
     let count = taken.entry(name.clone()).and_modify(|count| *count += 1).or_default();
     if *count == 0 { name } else { format!("{name}-{count}") }
@@ -191,18 +191,18 @@ pub(super) fn heading_id(words: &str, taken: &mut BTreeMap<String, usize>) -> St
 
 /// Consumes the rest of the current element and returns its text.
 pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> String {
-    let (mut words, mut depth) = (String::new(), 0usize);
+    let (mut caption, mut depth) = (String::new(), 0usize);
     for event in events {
         match event {
             Event::Start(_) => depth += 1,
             Event::End(_) if depth == 0 => break,
             Event::End(_) => depth -= 1,
-            Event::Text(text) | Event::Code(text) | Event::InlineMath(text) => words.push_str(&text),
-            Event::SoftBreak | Event::HardBreak => words.push(' '),
+            Event::Text(text) | Event::Code(text) | Event::InlineMath(text) => caption.push_str(&text),
+            Event::SoftBreak | Event::HardBreak => caption.push(' '),
             _ => {}
         }
     }
-    words
+    caption
 }
 
 /// Returns the source range of an event that displays something. `written` is its source, at byte `start`.
@@ -236,29 +236,29 @@ fn referenced_footnotes(source: &str) -> BTreeMap<String, usize> {
 /// Adds an image. A missing image is replaced with its alt text, and a remote image is replaced with a link.
 fn push_image<'a>(
     address: CowStr<'a>,
-    words: String,
+    caption: String,
     is_in_link: bool,
     text: &TextExport,
     losses: &mut Losses,
     out: &mut Vec<MarkdownToken<'a>>,
 ) {
-    let (words, width) = split_image_width(&words);
-    let words = words.to_owned();
+    let (caption, width) = split_image_width(&caption);
+    let caption = caption.to_owned();
     if text.image(&address).is_some() {
-        return out.push(MarkdownToken::Picture { address: address.to_string(), words, width });
+        return out.push(MarkdownToken::Picture { address: address.to_string(), caption, width });
     }
     // Our own embeds have already been counted.
     let is_foreign = Embed::parse(&address).is_none();
     losses.add_if(LossKind::Pictures, is_foreign);
     if is_foreign && !is_in_link && is_allowed_link(&address) {
-        let words = if words.is_empty() { address.clone() } else { words.into() };
+        let caption = if caption.is_empty() { address.clone() } else { caption.into() };
         out.extend([
             link(address),
-            MarkdownToken::Event(Event::Text(words)),
+            MarkdownToken::Event(Event::Text(caption)),
             MarkdownToken::Event(Event::End(TagEnd::Link)),
         ]);
     } else {
-        out.push(MarkdownToken::Event(Event::Text(words.into())));
+        out.push(MarkdownToken::Event(Event::Text(caption.into())));
     }
 }
 

@@ -42,7 +42,7 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
     let formula = theirs.child("formula1")?;
     let formula = formula.child("f").unwrap_or(formula).text.trim();
     let source = match super::formula::as_string_literal(formula) {
-        Some(words) => ValidationSource::parse_items(&words),
+        Some(items) => ValidationSource::parse_items(&items),
         None => {
             let cells = super::formula::to_input_syntax(formula)?;
             // Without `$`, each cell would get different items.
@@ -66,8 +66,8 @@ pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &
 
 fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedValidation]) -> Option<()> {
     let theirs = match &list.source {
-        ValidationSource::Words(words) if words.is_empty() => return Some(()),
-        ValidationSource::Words(words) => DataValidation::new().allow_list_strings(words).ok()?,
+        ValidationSource::Items(items) if items.is_empty() => return Some(()),
+        ValidationSource::Items(items) => DataValidation::new().allow_list_strings(items).ok()?,
         ValidationSource::Cells(cells) if is_two_dimensional(cells) => return None,
         ValidationSource::Cells(cells) => {
             DataValidation::new().allow_list_formula(Formula::new(to_absolute(cells).ok()?))

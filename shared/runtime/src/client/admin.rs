@@ -64,7 +64,7 @@ impl ClientConfig {
     ///
     /// # Errors
     /// Fails if the node is unreachable or replies with an error.
-    pub async fn query_node(&self, node: &Address, words: &[&str]) -> Result<Value, QueryError> {
+    pub async fn query_node(&self, node: &Address, argv: &[&str]) -> Result<Value, QueryError> {
         let deadline = Instant::now() + ANSWER_MAX;
         let failed = |error: std::io::Error| QueryError::from_io(node, &error);
         let tls = match &self.encryption {
@@ -76,7 +76,7 @@ impl ClientConfig {
         if let Some(password) = &self.password {
             write::request(&mut request, &["AUTH", self.username.as_deref().unwrap_or("default"), password]);
         }
-        write::request(&mut request, words);
+        write::request(&mut request, argv);
         connection.write(&request, deadline).await.map_err(failed)?;
         let mut read = async || match connection.read(deadline).await.map_err(failed)? {
             Value::Error(error) => Err(QueryError::Rejected { node: node.clone(), error }),

@@ -110,18 +110,18 @@ mod tests {
 
     #[test]
     fn durability_guarantee_is_formatted_as_a_sentence() {
-        let words = |disk, replica| DurabilityGuarantee { disk, replica, is_cluster: true }.to_string();
-        assert_eq!(words(DiskGuarantee::Before, true), "on the primary's disk and on a replica");
+        let guarantee = |disk, replica| DurabilityGuarantee { disk, replica, is_cluster: true }.to_string();
+        assert_eq!(guarantee(DiskGuarantee::Before, true), "on the primary's disk and on a replica");
         assert_eq!(
-            words(DiskGuarantee::Before, false),
+            guarantee(DiskGuarantee::Before, false),
             "on the primary's disk; not every shard has a replica"
         );
         assert_eq!(
-            words(DiskGuarantee::SoonAfter, true),
+            guarantee(DiskGuarantee::SoonAfter, true),
             "on a replica, and on the primary's disk shortly afterward (appendfsync everysec)"
         );
         assert_eq!(
-            words(DiskGuarantee::Never, false),
+            guarantee(DiskGuarantee::Never, false),
             "accepted by the primary, and kept in memory only (appendonly no); not every shard has a replica"
         );
     }

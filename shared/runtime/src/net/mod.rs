@@ -157,7 +157,7 @@ impl TcpStream {
     /// OS signals the end of the stream instead.
     pub fn send_close_notify(&mut self) {
         if let Transport::Encrypted(stream) = &mut self.0 {
-            let _said = stream.get_mut().poll_close_notify(&mut Context::from_waker(Waker::noop()));
+            let _sent = stream.get_mut().poll_close_notify(&mut Context::from_waker(Waker::noop()));
         }
     }
 

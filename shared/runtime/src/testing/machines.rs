@@ -189,10 +189,11 @@ impl Machines {
         }
     }
 
-    fn ip(&self, words: &[&str]) {
-        let output = Command::new("ip").args(words).output().expect("failed to run ip (install iproute2)");
+    fn ip(&self, arguments: &[&str]) {
+        let output =
+            Command::new("ip").args(arguments).output().expect("failed to run ip (install iproute2)");
         let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "ip {}: {error}", words.join(" "));
+        assert!(output.status.success(), "ip {}: {error}", arguments.join(" "));
     }
 }
 
@@ -316,9 +317,9 @@ impl MultiHostCluster {
 
     /// A token that grants access to all documents on all services.
     pub fn token(&self) -> String {
-        let words = ["token", "--everything", "--role", "write", "--secret-file", &self.secret_file()];
+        let arguments = ["token", "--everything", "--role", "write", "--secret-file", &self.secret_file()];
         let output = Command::new(binary::workspace_binary(binary::SERVER))
-            .args(words)
+            .args(arguments)
             .output()
             .expect("failed to create a token");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -36,7 +36,7 @@ pub(crate) struct TlsStream<S> {
     /// True once the handshake is complete and all handshake data has been sent.
     is_ready: bool,
     /// True once close_notify has been sent to the peer.
-    said_goodbye: bool,
+    sent_close_notify: bool,
     /// The error that terminated the read side. It is deferred until all previously received data has been
     /// read.
     broken: Option<io::Error>,
@@ -48,7 +48,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
     }
 
     pub(crate) fn from_parts(socket: S, session: TlsSession) -> TlsStream<S> {
-        TlsStream { socket, session, unfinished: 0, is_ready: false, said_goodbye: false, broken: None }
+        TlsStream { socket, session, unfinished: 0, is_ready: false, sent_close_notify: false, broken: None }
     }
 
     pub(crate) fn into_parts(self) -> (S, TlsSession) {
@@ -152,7 +152,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
 
     /// Sends close_notify to the peer. Any further data from the peer is read and discarded.
     pub(crate) fn poll_close_notify(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.is_ready && !std::mem::replace(&mut self.said_goodbye, true) {
+        if self.is_ready && !std::mem::replace(&mut self.sent_close_notify, true) {
             self.session.send_close_notify()?;
         }
         self.poll_flush(cx)
@@ -191,13 +191,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
                     Poll::Ready(Ok(()))
                 }
                 // After sending close_notify, discard further input.
-                _ if self.said_goodbye => Poll::Ready(Ok(())),
+                _ if self.sent_close_notify => Poll::Ready(Ok(())),
                 records => Poll::Ready(self.session.receive(records, reader)),
             }
         });
         if matches!(received, Poll::Ready(Err(_))) {
             // Send the alert if that can be done without blocking.
-            let _told = self.poll_flush(cx);
+            let _sent = self.poll_flush(cx);
         }
         received
     }

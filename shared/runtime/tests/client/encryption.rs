@@ -118,10 +118,10 @@ fn hostname_mismatch_fails_handshake_on_both_sides() {
     let nameless = certificates.issue_without_host("nameless");
     run(async {
         let (mut client, mut server) = tls_pair(&certificates, nameless).await;
-        let (refused, told) = tokio::join!(client.handshake(), server.handshake());
-        let (refused, told) = (refused.unwrap_err().to_string(), told.unwrap_err().to_string());
+        let (refused, reported) = tokio::join!(client.handshake(), server.handshake());
+        let (refused, reported) = (refused.unwrap_err().to_string(), reported.unwrap_err().to_string());
         assert!(refused.contains("certificate not valid for name"), "{refused}");
-        assert!(told.contains("fatal alert"), "{told}");
+        assert!(reported.contains("fatal alert"), "{reported}");
     });
 }
 

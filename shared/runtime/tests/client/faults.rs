@@ -75,8 +75,8 @@ fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
     let source = cluster.nodes().iter().find(|node| i64::from(node.port()) == *port);
     if let (Some(target), Some(source)) = (target, source.filter(|node| node.process().is_some())) {
         let (first, last) = (slot.to_string(), (*last).min(slot + 50).to_string());
-        let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &first, &last, "NODE", target];
-        println!("slots {first}-{last} of {document}: {}", source.connect().call(&words));
+        let argv = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &first, &last, "NODE", target];
+        println!("slots {first}-{last} of {document}: {}", source.connect().call(&argv));
     }
 }
 

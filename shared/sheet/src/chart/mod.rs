@@ -349,10 +349,10 @@ impl Chart {
                 .filter(|known| known.data_url() == address);
             known.or_else(|| SheetImage::from_bytes(&decode_data_url(address)?))
         });
-        let words = text("title").unwrap_or_default();
+        let content = text("title").unwrap_or_default();
         Some(Chart {
             kind,
-            title: if kind == ChartKind::Text { sanitize_text(words) } else { sanitize_title(words) },
+            title: if kind == ChartKind::Text { sanitize_text(content) } else { sanitize_title(content) },
             layout: DataLayout::from_flags(text("layout").unwrap_or_default()),
             size: pair("size").unwrap_or(USUAL_SIZE).map(|pixels| pixels.max(least)),
             offset: pair("offset").unwrap_or_default(),

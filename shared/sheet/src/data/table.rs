@@ -80,9 +80,9 @@ impl SheetTable {
         let mut whole = String::new();
         cells.write(&mut whole);
         let (sheet, range) = formula::resolve_range(&whole, workbook)?;
-        let mut words =
+        let mut content =
             rest.trim_end_matches(')').split(',').skip(1).map(|word| word.trim_matches([' ', '"']));
-        let mut word = || words.next().unwrap_or_default().to_owned();
+        let mut word = || content.next().unwrap_or_default().to_owned();
         let (has_totals, style, color) = (word().eq_ignore_ascii_case("TRUE"), word(), word());
         Some((
             sheet,

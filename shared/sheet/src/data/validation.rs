@@ -32,7 +32,7 @@ pub struct DataValidation {
 pub enum ValidationSource {
     /// Literal items. If empty, any input is accepted.
     #[serde(rename = "w")]
-    Words(Vec<String>),
+    Items(Vec<String>),
     /// Items taken from the cells referenced by this stored formula.
     #[serde(rename = "f")]
     Cells(String),
@@ -41,8 +41,8 @@ pub enum ValidationSource {
 impl ValidationSource {
     /// Parses items separated by commas or line breaks.
     pub fn parse_items(text: &str) -> ValidationSource {
-        let words = text.split([',', '\n']).map(str::trim);
-        ValidationSource::Words(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+        let items = text.split([',', '\n']).map(str::trim);
+        ValidationSource::Items(items.filter(|item| !item.is_empty()).map(str::to_owned).collect())
     }
 
     /// Returns the stored reference, if the items come from cells.
@@ -84,13 +84,13 @@ impl Workbook {
         };
         let latest = self.validations.iter().filter(|(_, validations)| holds(validations));
         let (_, validations) = latest.max_by_key(|(id, validations)| (validations.order, *id))?;
-        (validations.source != ValidationSource::Words(Vec::new())).then_some(validations)
+        (validations.source != ValidationSource::Items(Vec::new())).then_some(validations)
     }
 
     /// Returns the list as shown for editing: comma-separated items or a range.
     pub fn validation_input(&self, sheet: &str, validations: &DataValidation) -> String {
         match &validations.source {
-            ValidationSource::Words(words) => words.join(", "),
+            ValidationSource::Items(items) => items.join(", "),
             ValidationSource::Cells(stored) => formula::to_display(stored, self, Some(sheet)),
         }
     }

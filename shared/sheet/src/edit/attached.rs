@@ -120,12 +120,12 @@ impl SheetDocument {
             let new = changed_properties(here, change).unwrap_or_default();
             charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, &name), Some(text))));
         }
-        for (id, cells, words) in &before.lists {
+        for (id, cells, items) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
             let retarget = |stored, old: &Option<CellRange>| {
                 self.retarget_reference(here, stored, old.and_then(&map), before.reanchor)
             };
-            let source = list.source.cells().and_then(|stored| retarget(stored, words));
+            let source = list.source.cells().and_then(|stored| retarget(stored, items));
             let json = list.retargeted(retarget(&list.cells, cells), source);
             lists.extend(json.map(|json| (id.clone(), Some(json))));
         }
@@ -253,8 +253,8 @@ mod tests {
             let list = workbook.validation_at(FIRST_SHEET, at("A5")).unwrap();
             let notes = sheet.notes_in(range("A1", "F9")).into_iter().map(|(at, _)| at.name());
             let drawn = (chart.range(sheet), chart.anchor_position(sheet));
-            let words = workbook.validation_input(FIRST_SHEET, list);
-            (sheet.rules()[0].range, drawn, words, notes.collect::<Vec<_>>().join(" "))
+            let items = workbook.validation_input(FIRST_SHEET, list);
+            (sheet.rules()[0].range, drawn, items, notes.collect::<Vec<_>>().join(" "))
         };
         let before = seen(&document);
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();

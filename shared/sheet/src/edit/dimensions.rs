@@ -177,7 +177,10 @@ impl SheetDocument {
         } else {
             let lines = self.sheet(sheet)?.dimension(axis);
             let among = |position| position >= at && position - at < count;
-            let hidden = lines.iter_attributes().into_iter().filter(|(at, said)| said.hidden && among(*at));
+            let hidden = lines
+                .iter_attributes()
+                .into_iter()
+                .filter(|(at, properties)| properties.hidden && among(*at));
             hidden.filter_map(|(position, _)| lines.at(position)).collect()
         };
         let mut edit = self.set_attribute(sheet, axis, &lines, HIDDEN, hidden.then_some(Any::Bool(true)))?;

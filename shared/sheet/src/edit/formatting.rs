@@ -132,8 +132,8 @@ impl SheetDocument {
         if let StyleChange::Link(Some(target)) = change
             && self.sheet(sheet)?.cell_at(first.row, first.col).is_none()
         {
-            let words = target.trim_start_matches("mailto:").trim_start_matches('#');
-            self.write_contents(&mut edit, sheet, vec![(first, CellInput::Text(words.to_owned()))])?;
+            let text = target.trim_start_matches("mailto:").trim_start_matches('#');
+            self.write_contents(&mut edit, sheet, vec![(first, CellInput::Text(text.to_owned()))])?;
         }
         Ok(edit)
     }

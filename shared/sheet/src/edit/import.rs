@@ -270,7 +270,7 @@ impl SheetDocument {
         }
         let typed = match &list.source {
             // The leading comma stops the first item from parsing as a formula.
-            ValidationSource::Words(words) => format!(",{}", words.join(",")),
+            ValidationSource::Items(items) => format!(",{}", items.join(",")),
             ValidationSource::Cells(cells) => {
                 self.workbook
                     .resolve_location(cells.trim_start_matches('='), sheet)

@@ -46,10 +46,10 @@ pub fn cell_origin(
         |axis: Axis, id| last(trace.child(sheet, axis.attributes_key()), &format!("{id}/{DELETED}"));
     let found = last(trace.child(sheet, key::CELLS), &format!("{stored_row}:{col}"));
     let deletions = || [deleted(Axis::Row, row), deleted(Axis::Col, col), last(Some(sheet), key::DELETED)];
-    let is_news = |origin: &EditOrigin| matches!(origin, EditOrigin::By(_));
+    let is_new = |origin: &EditOrigin| matches!(origin, EditOrigin::By(_));
     found
-        .filter(is_news)
-        .or_else(|| deletions().into_iter().flatten().find(is_news))
+        .filter(is_new)
+        .or_else(|| deletions().into_iter().flatten().find(is_new))
         .or(found)
         .unwrap_or(EditOrigin::Unknown)
 }

@@ -256,7 +256,7 @@ fn export_validations(
             formula::resolve_range(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
         let source = match &list.source {
             ValidationSource::Cells(stored) => ValidationSource::Cells(shown(stored)),
-            words => words.clone(),
+            items => items.clone(),
         };
         Some(ImportedValidation { range, source, strict: list.strict })
     };
@@ -359,9 +359,9 @@ fn export_dimensions(sheet: &Sheet, palette: &mut StyleInterner) -> Vec<Imported
             hidden: false,
             style: None,
         };
-        for (at, said) in lines.iter_attributes() {
-            let hidden = said.hidden || said.filtered && has_filter;
-            by_position.insert(at, ImportedDimension { size: said.size, hidden, ..plain(at) });
+        for (at, properties) in lines.iter_attributes() {
+            let hidden = properties.hidden || properties.filtered && has_filter;
+            by_position.insert(at, ImportedDimension { size: properties.size, hidden, ..plain(at) });
         }
         for (line, style) in styles {
             if let Some(at) = lines.position(*line) {

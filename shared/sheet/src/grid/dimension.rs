@@ -242,8 +242,10 @@ impl Dimension {
 
     /// Returns the position and attributes of each non-deleted row or column that has attributes, in order.
     pub fn iter_attributes(&self) -> Vec<(usize, DimensionProperties)> {
-        let shown = |(line, said): (&DimensionKey, &DimensionProperties)| {
-            (*said != DimensionProperties::default()).then(|| Some((self.position(*line)?, *said))).flatten()
+        let shown = |(line, properties): (&DimensionKey, &DimensionProperties)| {
+            (*properties != DimensionProperties::default())
+                .then(|| Some((self.position(*line)?, *properties)))
+                .flatten()
         };
         let mut found: Vec<_> = self.attributes.iter().filter_map(shown).collect();
         found.sort_unstable_by_key(|(position, _)| *position);
@@ -254,9 +256,9 @@ impl Dimension {
     /// size](Axis::default_size), in order. Hidden or filtered-out rows and columns have size 0.
     pub fn sizes(&self) -> impl Iterator<Item = (usize, f64)> {
         let is_shared = self.own.is_none() && self.has_filter();
-        let sized = |(position, said): (usize, DimensionProperties)| {
-            let is_hidden = said.hidden || said.filtered && is_shared;
-            let size = if is_hidden { Some(0.0) } else { said.size };
+        let sized = |(position, properties): (usize, DimensionProperties)| {
+            let is_hidden = properties.hidden || properties.filtered && is_shared;
+            let size = if is_hidden { Some(0.0) } else { properties.size };
             size.map(|size| (position, size))
         };
         let own = self.own.iter().flat_map(|lines| lines.iter());
@@ -361,7 +363,7 @@ impl Dimension {
 
     /// Returns the rows hidden by the shared filter.
     pub(crate) fn filtered_rows(&self) -> impl Iterator<Item = DimensionKey> {
-        self.attributes.iter().filter(|(_, said)| said.filtered).map(|(line, _)| *line)
+        self.attributes.iter().filter(|(_, properties)| properties.filtered).map(|(line, _)| *line)
     }
 
     pub(crate) fn set_personal_filter(&mut self, own: Option<Arc<[DimensionKey]>>) {
@@ -451,8 +453,8 @@ impl Dimension {
             Arc::make_mut(&mut self.sorts).replay();
         }
         let deleted = |lines: Range<DimensionKey>| {
-            let said = self.attributes.range(lines);
-            said.filter(|(_, said)| said.deleted).map(|(line, _)| *line)
+            let properties = self.attributes.range(lines);
+            properties.filter(|(_, properties)| properties.deleted).map(|(line, _)| *line)
         };
         self.order =
             Arc::new(Order::new(&self.arrangement().rows.runs(&self.placed), deleted, self.axis.count()));

@@ -314,7 +314,7 @@ impl Rule {
     /// Returns true if this is a "contains" rule that matches the displayed text.
     pub fn matches_substring(&self, shown: &str) -> bool {
         match (self.test, &self.values[..]) {
-            (Test::Contains, [Operand::Text(words)]) => shown.to_lowercase().contains(&words.to_lowercase()),
+            (Test::Contains, [Operand::Text(text)]) => shown.to_lowercase().contains(&text.to_lowercase()),
             _ => false,
         }
     }

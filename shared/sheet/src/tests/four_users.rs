@@ -451,8 +451,8 @@ fn run_steps(steps: Vec<Step>) {
             }
             Step::Sync(from, to) => {
                 let known = all[to].document.document().state_vector();
-                let news = all[from].document.document().encode_since(&known).unwrap();
-                all[to].receive(&[news]);
+                let delta = all[from].document.document().encode_since(&known).unwrap();
+                all[to].receive(&[delta]);
             }
         }
     }

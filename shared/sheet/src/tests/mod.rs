@@ -98,8 +98,8 @@ pub(super) fn visible_workbook_state(workbook: &Workbook) -> Vec<String> {
 }
 
 fn sync(all: &mut [SheetDocument], from: usize, to: usize) {
-    let news = all[from].document().encode_since(&all[to].document().state_vector()).unwrap();
-    let (_, results) = all[to].apply(&[&news]);
+    let delta = all[from].document().encode_since(&all[to].document().state_vector()).unwrap();
+    let (_, results) = all[to].apply(&[&delta]);
     assert!(results.iter().all(Result::is_ok), "{results:?}");
 }
 

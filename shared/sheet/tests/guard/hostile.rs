@@ -264,23 +264,23 @@ impl Receivers {
     /// Applies an update to the service and relays it in the same way that a room would.
     fn relay(&mut self, update: &[u8], context: &str) -> Result<ApplyOutcome, UpdateValidationError> {
         let relayed = if self.service.pending_updates().next().is_some() {
-            let (applied, news) = self.service.apply_with_delta(update)?;
-            (applied, news)
+            let (applied, delta) = self.service.apply_with_delta(update)?;
+            (applied, delta)
         } else {
             (self.service.apply(update)?, None)
         };
-        let heard = match &relayed {
+        let received = match &relayed {
             (ApplyOutcome::Waits, _) => None,
             (ApplyOutcome::Cleaned(cleaned), None) => Some(cleaned.as_slice()),
-            (_, Some(news)) => Some(news.as_slice()),
+            (_, Some(delta)) => Some(delta.as_slice()),
             (_, None) => Some(update),
         };
-        if let Some(heard) = heard {
+        if let Some(received) = received {
             // This client does not validate updates, but can read everything that Yjs can.
-            let walked = Update::parse(heard, UpdateLimits::DOCUMENT).expect(context);
-            let wrapped = wrap(&walked, heard, &WrapExceptions::default());
-            let heard = yrs::Update::decode_v1(wrapped.as_deref().unwrap_or(heard)).expect(context);
-            self.unguarded.transact_mut().apply_update(heard).expect(context);
+            let walked = Update::parse(received, UpdateLimits::DOCUMENT).expect(context);
+            let wrapped = wrap(&walked, received, &WrapExceptions::default());
+            let received = yrs::Update::decode_v1(wrapped.as_deref().unwrap_or(received)).expect(context);
+            self.unguarded.transact_mut().apply_update(received).expect(context);
         }
         Ok(relayed.0)
     }
@@ -302,9 +302,9 @@ impl Receivers {
     }
 
     /// Checks that a desktop client with its own edits has the same state as the service.
-    fn check_desktop_client(&self, window: &Document, context: &str, heard: &[u8]) {
-        assert_eq!(window.state_vector(), self.service.state_vector(), "{context}: {heard:?}");
-        assert!(window.pending_updates().eq(self.service.pending_updates()), "{context}: {heard:?}");
+    fn check_desktop_client(&self, window: &Document, context: &str, received: &[u8]) {
+        assert_eq!(window.state_vector(), self.service.state_vector(), "{context}: {received:?}");
+        assert!(window.pending_updates().eq(self.service.pending_updates()), "{context}: {received:?}");
     }
 
     /// Takes a snapshot, loads it, and compares the content with the peer's.

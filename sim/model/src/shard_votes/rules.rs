@@ -82,8 +82,8 @@ fn gossip_actions(state: &ElectionState, at: usize, actions: &mut Vec<ElectionAc
     let node = &state.nodes[at];
     for (shard, elected) in state.elected.iter().enumerate() {
         let known = if shard == shard_of(at) { node.term } else { node.elections[shard].term };
-        let news = (usize::from(known) + 1..elected.len()).filter(|&epoch| elected[epoch] != 0);
-        actions.extend(news.map(|epoch| ElectionAction::Hear(at, shard, epoch)));
+        let newer = (usize::from(known) + 1..elected.len()).filter(|&epoch| elected[epoch] != 0);
+        actions.extend(newer.map(|epoch| ElectionAction::Hear(at, shard, epoch)));
     }
     for candidate in nodes_in_other_shards(shard_of(at)) {
         let vote = vote_for(node, candidate);

@@ -25,12 +25,12 @@ pub(crate) async fn check(world: &Rc<World>) {
         };
         let _readonly = link.request(&["READONLY"], TIMEOUT).await;
         for (key, found) in keys.iter().zip(&mut found) {
-            let words = match key.kind {
+            let argv = match key.kind {
                 KeyKind::Register | KeyKind::Counter => vec!["GET", &key.name],
                 KeyKind::Stream | KeyKind::Job => vec!["XRANGE", &key.name, "-", "+"],
             };
             let _selected = link.request(&["SELECT", key.database], TIMEOUT).await;
-            match link.request(&words, TIMEOUT).await {
+            match link.request(&argv, TIMEOUT).await {
                 Ok(Value::Error(error)) if error.code() == "MOVED" => {}
                 Ok(value) => {
                     if let Some(writes) = entries(&value).filter(|_| key.kind == KeyKind::Job) {

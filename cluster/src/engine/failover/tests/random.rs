@@ -35,8 +35,8 @@ fn disruptions() -> impl Strategy<Value = Vec<(usize, Disruption, u64)>> {
     prop::collection::vec((0..10_usize, kinds, 0..3_000_u64), 1..14)
 }
 
-fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec<usize>) {
-    match trouble {
+fn inject(shards: &mut Shards, node: usize, disruption: Disruption, wiped: &mut Vec<usize>) {
+    match disruption {
         Disruption::Crash => shards.crash(node),
         // Wiping the last in-sync node would lose data, and counts as more than a single fault.
         Disruption::Wipe if shards.in_sync_count(node) > 1 && !wiped.contains(&(node % shards.count)) => {
@@ -53,7 +53,7 @@ fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec
         }
         Disruption::Stall => shards.stall(node, true),
         Disruption::HandOver | Disruption::Force => {
-            let mode = match trouble {
+            let mode = match disruption {
                 Disruption::HandOver => crate::engine::failover::handover::FailoverMode::HandOver,
                 _ => crate::engine::failover::handover::FailoverMode::Force,
             };
@@ -69,15 +69,15 @@ fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec
     }
 }
 
-fn assert_survives(replicas_each: usize, seed: u64, troubles: &[(usize, Disruption, u64)]) {
-    run_with_disruptions(Shards::new(replicas_each, seed), seed, troubles);
+fn assert_survives(replicas_each: usize, seed: u64, disruptions: &[(usize, Disruption, u64)]) {
+    run_with_disruptions(Shards::new(replicas_each, seed), seed, disruptions);
 }
 
-fn run_with_disruptions(mut shards: Shards, seed: u64, troubles: &[(usize, Disruption, u64)]) {
+fn run_with_disruptions(mut shards: Shards, seed: u64, disruptions: &[(usize, Disruption, u64)]) {
     let mut wiped = Vec::new();
-    for &(node, trouble, ms) in troubles {
+    for &(node, disruption, ms) in disruptions {
         let node = node % shards.nodes();
-        inject(&mut shards, node, trouble, &mut wiped);
+        inject(&mut shards, node, disruption, &mut wiped);
         let end = shards.network.now + ms;
         while shards.network.now < end {
             let writer = shards.rng.below(shards.nodes() as u64) as usize;
@@ -100,13 +100,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(10, 200), ..ProptestConfig::default() })]
 
     #[test]
-    fn two_node_shards_preserve_committed_writes(seed: u64, troubles in disruptions()) {
-        assert_survives(1, seed, &troubles);
+    fn two_node_shards_preserve_committed_writes(seed: u64, schedule in disruptions()) {
+        assert_survives(1, seed, &schedule);
     }
 
     #[test]
-    fn three_node_shards_preserve_committed_writes(seed: u64, troubles in disruptions()) {
-        assert_survives(2, seed, &troubles);
+    fn three_node_shards_preserve_committed_writes(seed: u64, schedule in disruptions()) {
+        assert_survives(2, seed, &schedule);
     }
 }
 
@@ -115,8 +115,8 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 80), ..ProptestConfig::default() })]
 
     #[test]
-    fn five_shard_cluster_preserves_committed_writes(seed: u64, troubles in disruptions()) {
-        run_with_disruptions(Shards::with_count(5, 1, seed), seed, &troubles);
+    fn five_shard_cluster_preserves_committed_writes(seed: u64, schedule in disruptions()) {
+        run_with_disruptions(Shards::with_count(5, 1, seed), seed, &schedule);
     }
 }
 
@@ -125,7 +125,7 @@ proptest! {
 #[test]
 fn split_vote_does_not_leave_primary_without_voters() {
     use Disruption::{Block, Calm, Force, HandOver, Silence, Stall, Wipe};
-    let troubles = [
+    let disruptions = [
         (4, Silence, 1_696),
         (5, Stall, 2_157),
         (3, Wipe, 31),
@@ -140,7 +140,7 @@ fn split_vote_does_not_leave_primary_without_voters() {
         (4, Calm, 1_116),
         (2, Stall, 277),
     ];
-    assert_survives(2, 7_760_800_717_706_299_975, &troubles);
+    assert_survives(2, 7_760_800_717_706_299_975, &disruptions);
 }
 
 /// Covers the case where the primary adds its replica to the in-sync set and then loses its data directory.
@@ -156,7 +156,7 @@ fn voters_notify_replica_that_it_is_in_sync() {
 #[test]
 fn elected_replica_keeps_its_slots_after_missing_a_transfer_record() {
     use Disruption::{Calm, Crash, Force, Move, Silence, Stall};
-    let troubles = [
+    let disruptions = [
         (1, Stall, 2_769),
         (0, Move(1), 2_202),
         (0, Silence, 255),
@@ -166,7 +166,7 @@ fn elected_replica_keeps_its_slots_after_missing_a_transfer_record() {
         (2, Force, 704),
         (5, Move(0), 2_467),
     ];
-    assert_survives(2, 207, &troubles);
+    assert_survives(2, 207, &disruptions);
 }
 
 /// Covers the case where a slot transfer copies unsaved writes to the target shard, which saves them. The
@@ -174,7 +174,7 @@ fn elected_replica_keeps_its_slots_after_missing_a_transfer_record() {
 #[test]
 fn aborted_transfer_does_not_commit_copied_writes() {
     use Disruption::{Block, Crash, HandOver, Move, Silence, Wipe};
-    let troubles = [
+    let disruptions = [
         (0, Block(4), 281),
         (6, Silence, 21),
         (6, Silence, 2_881),
@@ -184,7 +184,7 @@ fn aborted_transfer_does_not_commit_copied_writes() {
         (3, Silence, 181),
         (0, Crash, 1_181),
     ];
-    assert_survives(1, 28_851_628_858_222_025, &troubles);
+    assert_survives(1, 28_851_628_858_222_025, &disruptions);
 }
 
 /// Regression test: when queried about slots that it had never accepted, a node replied with an outdated
@@ -192,9 +192,9 @@ fn aborted_transfer_does_not_commit_copied_writes() {
 #[test]
 fn target_node_reports_when_a_slot_transfer_was_never_accepted() {
     use Disruption::{Crash, Move, Silence};
-    let troubles =
+    let disruptions =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];
-    assert_survives(2, 482, &troubles);
+    assert_survives(2, 482, &disruptions);
 }
 
 /// Regression test: a primary and its successor both voted for a candidate in the same epoch. The candidate
@@ -203,7 +203,7 @@ fn target_node_reports_when_a_slot_transfer_was_never_accepted() {
 #[test]
 fn shard_vote_is_not_counted_twice_after_failover() {
     use Disruption::{Calm, Crash, Silence, Stall, Wipe};
-    let troubles = [
+    let disruptions = [
         (1, Stall, 241),
         (0, Stall, 1_961),
         (2, Crash, 681),
@@ -215,7 +215,7 @@ fn shard_vote_is_not_counted_twice_after_failover() {
         (0, Silence, 841),
         (8, Wipe, 1_681),
     ];
-    assert_survives(1, 2_537_016_398_951_294_419, &troubles);
+    assert_survives(1, 2_537_016_398_951_294_419, &disruptions);
 }
 
 /// Regression test: replicas in two shards became candidates simultaneously. The node that voted for both
@@ -223,7 +223,7 @@ fn shard_vote_is_not_counted_twice_after_failover() {
 #[test]
 fn concurrent_elections_in_two_shards_do_not_livelock() {
     use Disruption::{Crash, Silence, Stall};
-    let troubles =
+    let disruptions =
         [(0, Stall, 2_521), (7, Silence, 141), (4, Silence, 2_321), (0, Crash, 1_281), (2, Crash, 941)];
-    assert_survives(1, 10_504_511_811_744_227_602, &troubles);
+    assert_survives(1, 10_504_511_811_744_227_602, &disruptions);
 }

@@ -180,8 +180,8 @@ fn handover_and_forced_failover_work_while_primary_is_running() {
         [(FailoverMode::HandOver, 0, 3), (FailoverMode::Force, 3, 0), (FailoverMode::HandOver, 0, 3)]
     {
         // The primary marks the replica as in sync shortly before the replica is notified.
-        let heard = |shards: &Shards| shards.network.engines[to].is_electable();
-        assert!(shards.run_until(1_000, heard), "{}", shards.dump_state());
+        let received = |shards: &Shards| shards.network.engines[to].is_electable();
+        assert!(shards.run_until(1_000, received), "{}", shards.dump_state());
         shards.network.execute(to, |engine, now, rng| engine.fail_over(mode, now, rng)).unwrap();
         assert!(
             shards.run_until(5_000, |shards| shards.primary(shard) == Some(to)),

@@ -418,14 +418,14 @@ impl Shards {
         }
         let safe = self.saved_entry_count(node);
         let shard = self.shard(node);
-        let told = &self.disks[node].log[..safe];
+        let reported = &self.disks[node].log[..safe];
         let saved = self.saved.entry(shard).or_default();
         let both = saved.len().min(safe);
-        let same = saved[..both] == told[..both];
-        assert!(same || self.taken_over, "saved twice at one position: {saved:?} and {told:?}");
+        let same = saved[..both] == reported[..both];
+        assert!(same || self.taken_over, "saved twice at one position: {saved:?} and {reported:?}");
         if safe > saved.len() {
-            let new = told[if same { both } else { 0 }..].to_vec();
-            *saved = told.to_vec();
+            let new = reported[if same { both } else { 0 }..].to_vec();
+            *saved = reported.to_vec();
             self.record_saved_slot_writes(shard, &new);
         }
         let disk = &mut self.disks[node];

@@ -21,7 +21,7 @@ pub(super) struct MovingSlots {
     run: Option<ActiveTransfer>,
     runs: u8,
     /// The last slot update each replica received from its primary on the current link.
-    told: BTreeMap<(usize, usize), ShardSlots>,
+    announced: BTreeMap<(usize, usize), ShardSlots>,
     /// Writes to the migrating slots, each with the shard that received it.
     written: BTreeMap<u32, ShardId>,
     saved: BTreeSet<u32>,
@@ -100,15 +100,15 @@ impl Shards {
     /// Sends the shard's slot state to a replica.
     pub(super) fn send_shard_slots(&mut self, from: usize, node: usize) {
         let Some(now) = self.network.engines[from].shard_slots() else { return };
-        if self.moving.told.get(&(from, node)) != Some(&now) {
+        if self.moving.announced.get(&(from, node)) != Some(&now) {
             let primary = self.network.id(from);
             self.network.execute(node, |engine, _, _| engine.handle_shard_slots(primary, now.clone()));
-            self.moving.told.insert((from, node), now);
+            self.moving.announced.insert((from, node), now);
         }
     }
 
     pub(super) fn clear_sent_slots(&mut self, node: usize) {
-        self.moving.told.retain(|(from, to), _| *from != node && *to != node);
+        self.moving.announced.retain(|(from, to), _| *from != node && *to != node);
     }
 
     /// True if a node's current state has reached all electable replicas in its shard.
@@ -120,7 +120,9 @@ impl Shards {
         let knows = |copy: &crate::topology::CopyId| {
             let replica =
                 (0..self.nodes()).find(|&n| self.network.id(n) == copy.node && self.store(n) == copy.store);
-            replica.is_some_and(|n| self.is_linked(n, node) && self.moving.told.get(&(node, n)) == Some(&now))
+            replica.is_some_and(|n| {
+                self.is_linked(n, node) && self.moving.announced.get(&(node, n)) == Some(&now)
+            })
         };
         engine.may_serve() && waits.iter().all(knows)
     }

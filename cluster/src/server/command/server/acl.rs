@@ -133,10 +133,10 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     if request.len() > 1 && metadata::subcommands(facts.name).next().is_some() {
         return Err(missing("Command", 3));
     }
-    let words = request.len() as i64;
+    let argc = request.len() as i64;
     if !found.spec.accepts_arity(request.len())
-        || words < facts.arity.abs()
-        || facts.arity > 0 && words > facts.arity
+        || argc < facts.arity.abs()
+        || facts.arity > 0 && argc > facts.arity
     {
         return Err(CommandError::Arity(facts.name.to_owned()));
     }

@@ -49,7 +49,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     for entry in entries {
         reply.array(6);
         [entry.id, entry.at_s, entry.measure].into_iter().for_each(|number| reply.int(number as i64));
-        reply.bulks(entry.words);
+        reply.bulks(entry.argv);
         reply.bulk(entry.peer.as_bytes());
         reply.bulk(entry.name.as_bytes());
     }

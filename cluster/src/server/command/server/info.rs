@@ -45,12 +45,12 @@ const SECTIONS: &[Section] = &[
 ///
 /// Never fails.
 pub fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let words: Vec<String> = args.from(1).map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();
-    let all = words.iter().any(|word| word == "all" || word == "everything");
-    let default = words.is_empty() || words.iter().any(|word| word == "default");
+    let argv: Vec<String> = args.from(1).map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();
+    let all = argv.iter().any(|word| word == "all" || word == "everything");
+    let default = argv.is_empty() || argv.iter().any(|word| word == "default");
     let mut text = String::new();
     for (name, title, lines, only_asked) in SECTIONS {
-        if !(all || default && !only_asked || words.iter().any(|word| word == name)) {
+        if !(all || default && !only_asked || argv.iter().any(|word| word == name)) {
             continue;
         }
         if !text.is_empty() {

@@ -46,7 +46,12 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
             replication.warn_about_incomplete_import()?;
             let link = replication.link.lock().clone();
             let (state, offset) = (link.state.name(), offset(context.node));
-            tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
+            tracing::info!(
+                link = state,
+                last_error = link.last_error,
+                offset,
+                "REPLICAOF NO ONE: taking over"
+            );
             replication.promote();
             if !context.in_transaction() {
                 context.reply_ok_later(wait_for_promotion(Arc::clone(context.node)));
@@ -214,16 +219,16 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         // Redis migration tools treat `up` as meaning the snapshot has arrived.
         let up =
             link.state == LinkState::Connected || link.state == LinkState::Sync && link.foreign.is_none();
-        let idle_s = time::now_ms().saturating_sub(link.heard_ms) / 1_000;
+        let idle_s = time::now_ms().saturating_sub(link.last_received_ms) / 1_000;
         line("role", &"slave");
         line("master_host", &source.host);
         line("master_port", &source.port);
         line("master_link_status", &if up { "up" } else { "down" });
         line("master_last_io_seconds_ago", &if up { idle_s.to_string() } else { "-1".into() });
         line("master_sync_in_progress", &u8::from(link.state == LinkState::Sync));
-        line("master_link_trouble", &link.trouble.unwrap_or_default());
+        line("master_link_trouble", &link.last_error.unwrap_or_default());
         if !up {
-            let down_s = if link.heard_ms == 0 { -1 } else { idle_s as i64 };
+            let down_s = if link.last_received_ms == 0 { -1 } else { idle_s as i64 };
             line("master_link_down_since_seconds", &down_s);
         }
         // Everything read has already been applied.

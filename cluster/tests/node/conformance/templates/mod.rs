@@ -100,7 +100,7 @@ impl Generator {
     pub(crate) fn new(seed: u64, templates: &'static str) -> Generator {
         let split =
             templates.split(['|', '\n']).map(|template| template.split_whitespace().collect::<Vec<_>>());
-        let templates = split.filter(|words| !words.is_empty()).collect();
+        let templates = split.filter(|argv| !argv.is_empty()).collect();
         let rng = Rng::from_seed(seed);
         Generator { rng, templates, next_id: 1, deadlines: 0, began_s: now_ms() / 1_000 }
     }
@@ -109,31 +109,31 @@ impl Generator {
     pub(crate) fn well_formed_command(&mut self) -> Vec<Vec<u8>> {
         let at = self.random_below(self.templates.len());
         let template = self.templates[at].clone();
-        let mut words = vec![];
+        let mut argv = vec![];
         for word in template {
             match word.strip_prefix('@').map(|token| token.split_once('*').unwrap_or((token, "1"))) {
                 Some((token, count)) => {
                     let count: usize = count.parse().unwrap();
-                    (0..count).for_each(|_| self.token(token, &mut words));
+                    (0..count).for_each(|_| self.token(token, &mut argv));
                 }
-                None => words.push(word.into()),
+                None => argv.push(word.into()),
             }
         }
-        words
+        argv
     }
 
     /// Returns the next command, which is occasionally malformed on purpose.
     pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
-        let mut words = self.well_formed_command();
+        let mut argv = self.well_formed_command();
         if self.rng.below(MANGLED) == 0 {
-            self.mangle(&mut words);
+            self.mangle(&mut argv);
         }
         // Redis 7.0 rejects a start without an end, which Valkey and our node accept.
-        let is_newer = words[0] == b"bitcount" && words.len() == 3;
-        if is_newer { self.command() } else { words }
+        let is_newer = argv[0] == b"bitcount" && argv.len() == 3;
+        if is_newer { self.command() } else { argv }
     }
 
-    fn token(&mut self, token: &str, words: &mut Vec<Vec<u8>>) {
+    fn token(&mut self, token: &str, argv: &mut Vec<Vec<u8>>) {
         let odd = NUMBERS.contains(&token) && self.random_below(ODD) == 0;
         let word = match token {
             _ if odd => {
@@ -143,7 +143,7 @@ impl Generator {
             "h" | "l" | "s" | "z" | "y" | "x" => self.key(token),
             "k" => self.any_key(8),
             "o" => self.any_key(1),
-            "w" => return self.number_or_value(words),
+            "w" => return self.number_or_value(argv),
             "a" | "p" => format!("{{tag}}{token}{}", self.random_below(2)),
             "j" => format!("j{}", self.random_below(2)),
             "gr" => format!("g{}", self.skewed_random(1, 3)),
@@ -168,7 +168,7 @@ impl Generator {
             "f" => format!("f{}", self.skewed_random(12, 700)),
             "m" => format!("m{}", self.skewed_random(12, 300)),
             "num" => format!("{}", self.random_below(4_000)),
-            "v" => return words.push(self.value()),
+            "v" => return argv.push(self.value()),
             "i" => self.index(),
             "c" => format!("{}", self.random_below(12) as i64 - 5),
             "n" => format!("{}", self.skewed_random(5, 150)),
@@ -181,31 +181,31 @@ impl Generator {
                 [self.skewed_random(3, 11)]
             .to_owned(),
             "fv" => {
-                self.token("f", words);
-                return self.token("v", words);
+                self.token("f", argv);
+                return self.token("v", argv);
             }
             "places" => format!("places{}", self.random_below(4)),
             "point" => {
-                words.push(format!("{}", self.random_below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
+                argv.push(format!("{}", self.random_below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
                 format!("{}", self.random_below(1_200_000) as f64 / 1e5 + 40.0)
             }
             "place" => {
-                self.token("point", words);
-                return self.token("m", words);
+                self.token("point", argv);
+                return self.token("m", argv);
             }
             "far" => {
                 let (unit, most) =
                     [("km", 900), ("mi", 500), ("M", 300_000), ("ft", 2_000_000)][self.random_below(4)];
-                words.push(self.random_below(most).to_string().into_bytes());
+                argv.push(self.random_below(most).to_string().into_bytes());
                 unit.to_owned()
             }
             "dm" => {
-                self.token("d", words);
-                return self.token("m", words);
+                self.token("d", argv);
+                return self.token("m", argv);
             }
             other => panic!("unknown token @{other}"),
         };
-        words.push(word.into_bytes());
+        argv.push(word.into_bytes());
     }
 
     fn random_below(&mut self, bound: usize) -> usize {
@@ -238,16 +238,16 @@ impl Generator {
         }
     }
 
-    fn number_or_value(&mut self, words: &mut Vec<Vec<u8>>) {
+    fn number_or_value(&mut self, argv: &mut Vec<Vec<u8>>) {
         let word = match self.random_below(10) {
             0 => "9223372036854775807".into(),
             1 => "-9223372036854775808".into(),
             2 => "01".into(),
             3 => format!("{}.{}", self.random_below(100), self.random_below(100)),
             n if n < 7 => format!("{}", self.random_below(1_000)),
-            _ => return words.push(self.value()),
+            _ => return argv.push(self.value()),
         };
-        words.push(word.into_bytes());
+        argv.push(word.into_bytes());
     }
 
     /// Returns an expiry time after `from` (Unix seconds), in units of 1/`per_second` seconds. Occasionally
@@ -362,12 +362,12 @@ impl Generator {
         }
     }
 
-    fn mangle(&mut self, words: &mut Vec<Vec<u8>>) {
-        let at = 1 + self.random_below(words.len().max(2) - 1);
+    fn mangle(&mut self, argv: &mut Vec<Vec<u8>>) {
+        let at = 1 + self.random_below(argv.len().max(2) - 1);
         match self.random_below(3) {
-            0 if words.len() > at => drop(words.remove(at)),
-            1 if words.len() > at => words.insert(at, words[at].clone()),
-            _ => words.push(b"extra".to_vec()),
+            0 if argv.len() > at => drop(argv.remove(at)),
+            1 if argv.len() > at => argv.insert(at, argv[at].clone()),
+            _ => argv.push(b"extra".to_vec()),
         }
     }
 }

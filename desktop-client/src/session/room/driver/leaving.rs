@@ -83,7 +83,7 @@ impl Driver {
         if self.room.is_stale {
             self.context.folder.remove_local_copy(&self.opening.document, self.opening.kind);
             if self.opening.id != 0 {
-                self.context.mailbox.post_document(self.opening.id, |news| news.is_stale = true);
+                self.context.mailbox.post_document(self.opening.id, |events| events.is_stale = true);
             }
         }
     }

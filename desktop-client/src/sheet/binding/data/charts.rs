@@ -132,7 +132,7 @@ impl Binding {
                 let newest = shown.get(&id).filter(|shown| shown.drawn == Some((plot, is_dark)));
                 if let (Some(ChartInstance { view, .. }), Ok(made)) = (newest, made) {
                     view.show_content(
-                        made.map_or_else(ChartContent::Words, |it| ChartContent::Picture(it.texture())),
+                        made.map_or_else(ChartContent::Message, |it| ChartContent::Picture(it.texture())),
                     );
                 }
             });

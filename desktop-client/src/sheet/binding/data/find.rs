@@ -25,7 +25,7 @@ impl Binding {
     /// Handles a find bar event. Returns the text for its label.
     pub(in crate::sheet) fn find(self: &Rc<Self>, event: FindEvent) -> String {
         match event {
-            FindEvent::Words(text) => {
+            FindEvent::Query(text) => {
                 self.finding.borrow_mut().query.text = text;
                 self.clear_matches();
                 self.go_to_match(true, true)
@@ -114,6 +114,6 @@ impl Binding {
 }
 
 /// Appends the number of hidden cells that were skipped.
-fn with_hidden_count(words: &str, cells: usize) -> String {
-    if cells == 0 { words.to_owned() } else { tr!("{words}, {cells} hidden", words, cells) }
+fn with_hidden_count(message: &str, cells: usize) -> String {
+    if cells == 0 { message.to_owned() } else { tr!("{message}, {cells} hidden", message, cells) }
 }

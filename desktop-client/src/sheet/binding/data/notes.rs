@@ -75,9 +75,9 @@ impl Binding {
         let note = self.with_sheet(|_, sheet| sheet.note(key).cloned()).flatten().unwrap_or_default();
         let column = gtk::Box::new(gtk::Orientation::Vertical, 6);
         for (author, text) in note.iter().filter(|(author, _)| **author != person) {
-            let words = format!("{author}: {text}");
+            let content = format!("{author}: {text}");
             column.append(
-                &gtk::Label::builder().label(words).xalign(0.0).wrap(true).max_width_chars(34).build(),
+                &gtk::Label::builder().label(content).xalign(0.0).wrap(true).max_width_chars(34).build(),
             );
         }
         let own = gtk::Label::builder().label(&person).xalign(0.0).css_classes(["heading"]).build();
@@ -122,18 +122,18 @@ impl Binding {
     /// Opens the active cell's drop-down. The chosen item is entered into the cell.
     pub(crate) fn open_dropdown(self: &Rc<Self>) {
         self.end_typing();
-        let Some(DropdownList { mut words, .. }) = self.active_dropdown().filter(|_| self.editable.get())
+        let Some(DropdownList { mut items, .. }) = self.active_dropdown().filter(|_| self.editable.get())
         else {
             return;
         };
-        let more = words.len().saturating_sub(LISTED_MAX);
-        words.truncate(LISTED_MAX);
+        let more = items.len().saturating_sub(LISTED_MAX);
+        items.truncate(LISTED_MAX);
         let (at, sheet) = (self.selection().active, self.shown.borrow().clone());
         let Some(key) = self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten() else { return };
         let list = gtk::ListBox::builder().selection_mode(gtk::SelectionMode::Browse).build();
-        for word in &words {
+        for item in &items {
             let label = gtk::Label::builder()
-                .label(&word.shown)
+                .label(&item.shown)
                 .xalign(0.0)
                 .margin_start(6)
                 .margin_end(6)
@@ -142,8 +142,8 @@ impl Binding {
             list.append(&label.build());
         }
         if more > 0 {
-            let words = tr!("{more} more not shown. Type the value in the cell.", more);
-            list.append(&gtk::Label::builder().label(words).css_classes(["dim-label"]).build());
+            let items = tr!("{more} more not shown. Type the value in the cell.", more);
+            list.append(&gtk::Label::builder().label(items).css_classes(["dim-label"]).build());
         }
         let scroll = scrolled_up_to(LIST_HEIGHT_MAX, &list);
         scroll.set_propagate_natural_width(true);
@@ -155,12 +155,12 @@ impl Binding {
             if let Some(popover) = closed.upgrade() {
                 popover.popdown();
             }
-            let word = usize::try_from(row.index()).ok().and_then(|index| words.get(index));
-            let (Some(binding), Some(word)) = (binding.upgrade(), word) else { return };
+            let item = usize::try_from(row.index()).ok().and_then(|index| items.get(index));
+            let (Some(binding), Some(item)) = (binding.upgrade(), item) else { return };
             // The cell may have moved in the meantime.
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             if let Some((row, col)) = at {
-                let (at, text) = (Position { row, col }.into(), word.typed.clone());
+                let (at, text) = (Position { row, col }.into(), item.typed.clone());
                 binding.run_with_callback(&sheet, Operation::Type { cell: at, text }, |_| {});
             }
         });
@@ -175,10 +175,10 @@ impl Binding {
     /// Prompts for the items to show in the drop-down list for the selected cells.
     pub(crate) fn prompt_choices(self: &Rc<Self>) {
         let known = self.active_dropdown();
-        let words: gtk::Entry = with_accessible_name(tr("Dropdown options"));
-        words.set_text(known.as_ref().map_or("", |known| &known.source));
-        words.set_placeholder_text(Some("yes, no, maybe"));
-        words.set_width_chars(30);
+        let text: gtk::Entry = with_accessible_name(tr("Dropdown options"));
+        text.set_text(known.as_ref().map_or("", |known| &known.source));
+        text.set_placeholder_text(Some("yes, no, maybe"));
+        text.set_width_chars(30);
         let hint = tr("Comma-separated options, or a range like =A1:A9");
         let hint = gtk::Label::builder().label(hint).xalign(0.0).css_classes(["dim-label"]).build();
         let strict = gtk::CheckButton::with_label(tr("Reject other values"));
@@ -189,21 +189,21 @@ impl Binding {
         remove.set_sensitive(known.is_some());
         let buttons = hbox(6, &[&remove, &set]);
         buttons.set_halign(gtk::Align::End);
-        let column = vbox(8, &[&words, &hint, &strict, &buttons]);
+        let column = vbox(8, &[&text, &hint, &strict, &buttons]);
         let popover = self.popover(self.selection().active, &column);
         for (button, keeps) in [(&set, true), (&remove, false)] {
-            let (words, strict) = (words.clone(), strict.clone());
+            let (text, strict) = (text.clone(), strict.clone());
             button.connect_clicked(weak::signal(&popover, |popover| popover.popdown()));
             button.connect_clicked(weak::signal(self, move |binding| {
                 let (source, strict) =
-                    (if keeps { words.text().into() } else { String::new() }, strict.is_active());
+                    (if keeps { text.text().into() } else { String::new() }, strict.is_active());
                 binding.run(Operation::Validate { range: binding.range_ref(), source, strict });
                 binding.focus();
             }));
         }
-        words.connect_activate(weak::signal(&set, ButtonExt::emit_clicked));
+        text.connect_activate(weak::signal(&set, ButtonExt::emit_clicked));
         popover.popup();
-        words.grab_focus();
+        text.grab_focus();
     }
 
     /// A popover anchored to a cell. Escape closes it.

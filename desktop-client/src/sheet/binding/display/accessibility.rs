@@ -15,11 +15,11 @@ impl Binding {
             Some(self.values.borrow().display_text(sheet, key))
         });
         let shown = shown.flatten().unwrap_or_default();
-        let words = self.parts.grid.read(|model| description(&model.selection, &shown, &model.peers));
+        let text = self.parts.grid.read(|model| description(&model.selection, &shown, &model.peers));
         let note = self.parts.grid.read(|model| model.notes.get(&active).cloned());
         self.parts
             .grid
-            .describe(&note.map_or_else(|| words.clone(), |note| tr!("{words}; note: {note}", words, note)));
+            .describe(&note.map_or_else(|| text.clone(), |note| tr!("{text}; note: {note}", text, note)));
     }
 }
 

@@ -40,7 +40,7 @@ impl Binding {
         match value.flatten()? {
             CalcValue::Error(error) => {
                 let decimal = self.replica.borrow().workbook().input_context().locale.decimal;
-                explain_error(&error, decimal).map(|words| format!("{error} {words}"))
+                explain_error(&error, decimal).map(|message| format!("{error} {message}"))
             }
             _ => None,
         }

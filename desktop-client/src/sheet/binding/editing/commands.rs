@@ -133,8 +133,8 @@ impl Binding {
         for notice in notices {
             let can_undo = matches!(notice, CommandNotice::Extended(_) | CommandNotice::Removed(1..));
             match notice_message(notice) {
-                Some(words) if can_undo => self.offer_undo(&words),
-                Some(words) => self.show_message(words),
+                Some(message) if can_undo => self.offer_undo(&message),
+                Some(message) => self.show_message(message),
                 None => {}
             }
         }
@@ -142,10 +142,10 @@ impl Binding {
     }
 
     /// Shows a message with a button that undoes the latest edit.
-    fn offer_undo(self: &Rc<Self>, words: &str) {
+    fn offer_undo(self: &Rc<Self>, message: &str) {
         let overlay = self.parts.grid.ancestor(adw::ToastOverlay::static_type());
         let Some(overlay) = overlay.and_downcast::<adw::ToastOverlay>() else { return };
-        let toast = crate::ui::toast(words);
+        let toast = crate::ui::toast(message);
         let binding = Rc::downgrade(self);
         toast.set_button_label(Some(tr("Undo")));
         toast.connect_button_clicked(move |_| {

@@ -18,7 +18,7 @@ use crate::sheet::selection::{Position, Selection};
 const ENTRY_BYTES_MAX: usize = 65_530;
 
 /// The message shown when the user loses write permission while editing a cell.
-pub(crate) const NO_RIGHT: &str =
+pub(crate) const NO_PERMISSION: &str =
     msgid("You can’t edit this spreadsheet right now. Changes to this cell won’t be saved.");
 
 /// The message shown when the cell being edited is deleted.
@@ -37,8 +37,8 @@ impl Binding {
         if typed.is_some() {
             self.offered.take();
         } else if !self.parts.bar.content().is_editable() {
-            let words = tr("This text is too long to edit here. Typing will replace it.");
-            return self.show_message(words);
+            let message = tr("This text is too long to edit here. Typing will replace it.");
+            return self.show_message(message);
         }
         self.parts.editor.begin(typed);
         self.show_formula();
@@ -133,8 +133,8 @@ impl Binding {
         let is_new = is_changed && (typed != before || self.is_busy());
         if is_new && !self.editable.get() {
             // Keep the cell editor open so the user can copy the text.
-            self.parts.bar.set_error(Some(tr(NO_RIGHT)));
-            self.show_message(tr(NO_RIGHT));
+            self.parts.bar.set_error(Some(tr(NO_PERMISSION)));
+            self.show_message(tr(NO_PERMISSION));
             return false;
         }
         if is_new && self.is_busy() && typed.len() < ENTRY_BYTES_MAX {

@@ -141,13 +141,13 @@ fn find_matches_displayed_text_and_wraps_around() {
         fixture.recalculate();
         fixture.select(Selection::cell(at("B3")));
         let find = |event| fixture.binding.find(event);
-        assert_eq!((find(FindEvent::Words("apple".into())), fixture.active()), ("2 of 2".into(), at("C3")));
+        assert_eq!((find(FindEvent::Query("apple".into())), fixture.active()), ("2 of 2".into(), at("C3")));
         assert_eq!((find(FindEvent::Next), fixture.active()), ("1 of 2".into(), at("B2")));
         assert_eq!((find(FindEvent::Previous), fixture.active()), ("2 of 2".into(), at("C3")));
-        assert_eq!((find(FindEvent::Words("42".into())), fixture.active()), ("1 of 1".into(), at("A5")));
-        assert_eq!((find(FindEvent::Words("=40".into())), fixture.active()), ("No matches".into(), at("A5")));
+        assert_eq!((find(FindEvent::Query("42".into())), fixture.active()), ("1 of 1".into(), at("A5")));
+        assert_eq!((find(FindEvent::Query("=40".into())), fixture.active()), ("No matches".into(), at("A5")));
         // Search also finds cells edited by other users, at their current positions.
-        assert_eq!(find(FindEvent::Words("apple".into())), "1 of 2");
+        assert_eq!(find(FindEvent::Query("apple".into())), "1 of 2");
         fixture.sync_to_ben();
         fixture.remote_type_into("A9", "Apples");
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
@@ -196,7 +196,7 @@ fn toggle_removes_style_if_active_cell_already_has_it() {
 fn cell_errors_include_an_explanation() {
     run_on_display(|| {
         let fixture = SheetFixture::new();
-        for (cell, typed, words) in [
+        for (cell, typed, message) in [
             ("A1", "=1+", "#ERROR! Invalid formula"),
             ("A2", "=1/0", "#DIV/0! Division by zero"),
             ("A3", "=A3", "#CIRC! Circular reference"),
@@ -206,7 +206,7 @@ fn cell_errors_include_an_explanation() {
             fixture.type_into(cell, typed);
             fixture.recalculate();
             fixture.select(Selection::cell(at(cell)));
-            assert_eq!(fixture.binding.summary(), words, "{typed}");
+            assert_eq!(fixture.binding.summary(), message, "{typed}");
         }
         fixture.set_locale("de_DE");
         fixture.type_into("B1", "=1,5+2");

@@ -102,7 +102,7 @@ fn replace_preserves_concurrent_edits() {
         }
         fixture.sync_to_ben();
         fixture.select(Selection::cell(at("A1")));
-        assert_eq!(fixture.binding.find(FindEvent::Words("red".into())), "1 of 3");
+        assert_eq!(fixture.binding.find(FindEvent::Query("red".into())), "1 of 3");
         fixture.remote_type_into("A1", "a green door");
         fixture.sync_from_ben();
         assert_eq!(fixture.binding.replace(ReplaceEvent::One("blue".into())), "1 of 2");

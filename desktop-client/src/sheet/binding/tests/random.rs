@@ -30,7 +30,7 @@ enum Step {
     BenInserts(Axis, usize),
     BenDeletes(Axis, usize),
     Hear,
-    Tell,
+    Deliver,
 }
 
 const TYPED: [&str; 6] = ["7", "words", "=A1+B2", "=SUM(A1:C3)", "=1/0", ""];
@@ -61,7 +61,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => (axis(), 0usize..5).prop_map(|(axis, at)| Step::BenInserts(axis, at)),
         1 => (axis(), 0usize..5).prop_map(|(axis, at)| Step::BenDeletes(axis, at)),
         3 => Just(Step::Hear),
-        2 => Just(Step::Tell),
+        2 => Just(Step::Deliver),
     ]
 }
 
@@ -101,7 +101,7 @@ fn apply_step(fixture: &mut SheetFixture, step: Step) {
             fixture.remote_edit(|document, sheet| document.delete_dimension(sheet, axis, at, 1))
         }
         Step::Hear => fixture.sync_from_ben(),
-        Step::Tell => drop(fixture.sync_to_ben()),
+        Step::Deliver => drop(fixture.sync_to_ben()),
     }
 }
 

@@ -16,7 +16,7 @@ fn merged_cells_behave_as_a_single_cell() {
         fixture.type_into("B1", "x");
         fixture.select(range("A1", "B1"));
         fixture.emit(GridEvent::Tool(ToolEvent::Action("merge")));
-        assert!(fixture.take_messages().iter().any(|words| words.contains("one cell was cleared")));
+        assert!(fixture.take_messages().iter().any(|message| message.contains("one cell was cleared")));
         assert_eq!(fixture.text("B1"), "");
         fixture.select(Selection::cell(at("B1")));
         assert_eq!(fixture.active(), at("A1"));

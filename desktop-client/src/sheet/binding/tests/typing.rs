@@ -3,7 +3,7 @@
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::{Axis, CellRange, Position};
 
-use crate::sheet::binding::NO_RIGHT;
+use crate::sheet::binding::NO_PERMISSION;
 use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::cell_editor::CellEditOutcome;
 use crate::sheet::grid::GridEvent;
@@ -303,11 +303,11 @@ fn typed_text_is_preserved_when_write_access_is_revoked() {
         fixture.sync_to_ben();
         fixture.begin_edit("after");
         fixture.binding.set_editable(false);
-        assert_eq!(fixture.take_messages(), [NO_RIGHT]);
+        assert_eq!(fixture.take_messages(), [NO_PERMISSION]);
         fixture.end_edit(CellEditOutcome::Commit(None));
         assert_eq!(
             (fixture.take_messages(), fixture.formula_bar_text()),
-            (vec![NO_RIGHT.to_owned()], "after".to_owned())
+            (vec![NO_PERMISSION.to_owned()], "after".to_owned())
         );
         fixture.emit(GridEvent::Action("undo"));
         assert_eq!((fixture.sync_to_ben().0, fixture.binding.undo_state()), (0, (false, false)));

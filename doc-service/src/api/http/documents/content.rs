@@ -190,9 +190,9 @@ fn content_type(headers: &HeaderMap) -> HttpResult<Format> {
     let is_utf8 =
         parts.filter_map(|part| part.strip_prefix("charset=")).all(|name| name.trim_matches('"') == "utf-8");
     format.filter(|_| is_utf8).ok_or_else(|| {
-        let words =
+        let message =
             "set Content-Type to a supported format, such as text/markdown or text/csv, encoded as UTF-8";
-        HttpError::new(ErrorCode::UnsupportedFormat, words)
+        HttpError::new(ErrorCode::UnsupportedFormat, message)
     })
 }
 

@@ -16,7 +16,7 @@ use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shared::limits::{PROGRAM_JSON_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
+use shared::limits::{API_JSON_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
 use utoipa::IntoParams;
 
 use super::DocumentPath;
@@ -89,7 +89,7 @@ pub async fn follow(
         let authorization = authorize(replicas.service(), &incoming, token.as_deref(), id).await?;
         return sse_response(&replicas, authorization, base).await;
     };
-    Ok(accept(upgrade, PROGRAM_JSON_BYTES_MAX, incoming, |socket, incoming| async move {
+    Ok(accept(upgrade, API_JSON_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, token, base) = match asked {
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
@@ -241,7 +241,7 @@ async fn read(
                 continue;
             }
             Ok(Some(Err(error))) => {
-                return read_error_reason(error, PROGRAM_JSON_BYTES_MAX).map_or(Ok(()), Err);
+                return read_error_reason(error, API_JSON_BYTES_MAX).map_or(Ok(()), Err);
             }
         }
         incoming.mark_handled();

@@ -143,6 +143,6 @@ pub(crate) async fn delete(Manager(request, _): Manager, path: PathParam<ImagePa
 
 /// Returns the image store.
 pub(crate) fn image_store(service: &Service) -> HttpResult<&HistoryStore> {
-    let words = "image storage is disabled: start the service with --objects";
-    service.history.as_deref().ok_or_else(|| HttpError::new(ErrorCode::NoHistory, words))
+    let message = "image storage is disabled: start the service with --objects";
+    service.history.as_deref().ok_or_else(|| HttpError::new(ErrorCode::NoHistory, message))
 }

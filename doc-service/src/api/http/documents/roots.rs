@@ -97,8 +97,8 @@ pub async fn remove(
         return Err(HttpError::new(ErrorCode::NoRoot, "root not found"));
     }
     if !may && !updates.is_empty() {
-        let words = "removing all of these roots would empty the document: specify one with ?name=";
-        return Err(HttpError::bad_request(words));
+        let message = "removing all of these roots would empty the document: specify one with ?name=";
+        return Err(HttpError::bad_request(message));
     }
     publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
     // Opening the document rewrites its stored state without the removed data.

@@ -25,7 +25,7 @@ use rustidocs_document::api::Timestamp;
 use rustidocs_runtime::time::now_ms;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
-use shared::limits::PROGRAM_VALUES_BYTES_MAX;
+use shared::limits::API_VALUES_BYTES_MAX;
 use shared::names::{API_PREFIX, path_segment};
 
 use super::Caller;
@@ -216,7 +216,7 @@ impl Agent {
             };
             let headings = run_with_permit(self.replicas.service(), &self.claims, outline).await;
             let headings = headings.map_err(|_| "the service is busy: try again")?.into_iter();
-            let entries = headings.map(|it| json!({ "level": it.level, "heading": it.words[..it.words.floor_char_boundary(CONTEXT_BYTES)], "offset": it.at }));
+            let entries = headings.map(|it| json!({ "level": it.level, "heading": it.title[..it.title.floor_char_boundary(CONTEXT_BYTES)], "offset": it.at }));
             part["outline"] = entries.collect();
         }
         Ok(part)
@@ -242,7 +242,7 @@ impl Agent {
         self.connection.clone().and_then(|connection| request.extensions_mut().insert(connection));
         let (head, body) = TowerToHyperService::new(self.api.clone()).call(request).await?.into_parts();
         let body = String::from_utf8(
-            to_bytes(body, PROGRAM_VALUES_BYTES_MAX).await.map_err(|_| result_too_large())?.into(),
+            to_bytes(body, API_VALUES_BYTES_MAX).await.map_err(|_| result_too_large())?.into(),
         )?;
         if head.status.is_success() {
             return Ok(body);

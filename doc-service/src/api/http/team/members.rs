@@ -90,14 +90,14 @@ pub struct IssuedCredential {
     responses((status = 200, description = "The list of members.", body = TeamMemberPage)))]
 pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TeamMemberPage>> {
     require_member(&service, &claims)?;
-    let told = |member: TeamMember| TeamMember {
+    let visible = |member: TeamMember| TeamMember {
         email: member
             .email
             .filter(|_| claims.role == AccessRole::Admin || claims.member() == Some(&member.id)),
         ..member
     };
     let members =
-        service.auth.members.team().await?.accounts.into_values().map(|it| told(it.member)).collect();
+        service.auth.members.team().await?.accounts.into_values().map(|it| visible(it.member)).collect();
     let key = |member: &TeamMember| (member.name.to_lowercase(), member.id.clone());
     Ok(Json(query.page().select_by_key("members", members, key)?))
 }

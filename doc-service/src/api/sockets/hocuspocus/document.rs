@@ -121,7 +121,7 @@ impl Document {
             let mut joining = Box::pin(async {
                 paused.await;
                 let entered = authorize(service, &self.incoming, &self.key, &token).await;
-                if let Ok(authorization) = &entered {
+                if let Ok((authorization, _)) = &entered {
                     record_socket_document(authorization.document());
                 }
                 if !entered.as_ref().is_err_and(CloseReason::is_final) {
@@ -315,9 +315,9 @@ async fn request_token_refresh(
 }
 
 /// Tells the client why access to this document was denied. The client's other documents are unaffected.
-pub(super) async fn reject(to_socket: &mpsc::Sender<SocketMessage>, key: &str, words: &str) {
+pub(super) async fn reject(to_socket: &mpsc::Sender<SocketMessage>, key: &str, message: &str) {
     for kind in [message::PERMISSION_DENIED, message::CLOSED] {
-        let _ = send(to_socket, key, &message::encode_with_text(kind, words)).await;
+        let _ = send(to_socket, key, &message::encode_with_text(kind, message)).await;
     }
 }
 

@@ -212,10 +212,10 @@ impl Client {
             self.has_forgotten = true;
             self.documents.retain(|_, document| !document.is_closed());
             if self.documents.len() >= SOCKET_DOCUMENTS_MAX {
-                let words = format!(
+                let message = format!(
                     "a connection can have at most {SOCKET_DOCUMENTS_MAX} documents open: close one first"
                 );
-                document::reject(&self.to_socket, key, &words).await;
+                document::reject(&self.to_socket, key, &message).await;
                 return Ok(());
             }
         }

@@ -68,7 +68,7 @@ impl SheetSession {
             client.stale.invalidate_all();
         }
         for notice in notices {
-            let (n, code, words) = match notice {
+            let (n, code, message) = match notice {
                 CommandNotice::Replaced { cells, hidden } => {
                     client.stale.replaced = Some([cells, hidden]);
                     continue;
@@ -81,7 +81,7 @@ impl SheetSession {
                     (n, "unlisted", "the value was entered, but is not in the cell's dropdown list".into())
                 }
             };
-            client.notify(NoticeView { n, code, words });
+            client.notify(NoticeView { n, code, message });
         }
         let mut author = client.author.clone();
         author.name.get_or_insert_with(|| client.user.name.clone());

@@ -109,21 +109,21 @@ fn table_query(
     query: TableQuery,
     workbook: &Workbook,
     values: &Values,
-    news: &mut TableUpdate,
+    table_update: &mut TableUpdate,
 ) -> Result<(), CommandRejection> {
     match query {
         TableQuery::Columns { sheet, range } => {
             let scope = SheetScope::new(workbook, &sheet)?;
             let region =
                 values.region(scope.sheet, &scope.selection(&range)?).ok_or(CommandRejection::NoTable)?;
-            news.columns = Some(columns(values, scope.sheet, region));
+            table_update.columns = Some(columns(values, scope.sheet, region));
         }
         TableQuery::Choices { sheet, col } => {
             let scope = SheetScope::new(workbook, &sheet)?;
             let (sheet, col) = (scope.sheet, scope.index(Axis::Col, &col)?);
             let (filter, own) = sheet.filter().ok_or(CommandRejection::Gone)?;
             let condition = sheet.cols().at(col).and_then(|col| filter.conditions.get(&col)).cloned();
-            news.choices = Some(FilterChoices::new(
+            table_update.choices = Some(FilterChoices::new(
                 col,
                 values.filter_choices(workbook, sheet, &filter, col),
                 condition,
@@ -141,7 +141,7 @@ fn table_query(
                 };
                 (col, cells.map(shown).collect())
             };
-            news.longest = Some(cols.take(FITTED_COLS_MAX).map(longest).collect());
+            table_update.longest = Some(cols.take(FITTED_COLS_MAX).map(longest).collect());
         }
     }
     Ok(())

@@ -53,8 +53,8 @@ impl SheetSession {
             online: self.online,
             calculation: self.status,
         };
-        if client.told != Some(progress) {
-            client.told = Some(progress);
+        if client.sent_progress != Some(progress) {
+            client.sent_progress = Some(progress);
             view_update.progress = Some(progress);
         }
         self.document.set_input_context(client.user.context);
@@ -152,7 +152,7 @@ impl SheetSession {
         view_update.draft = stale.draft;
         let layout = Some(self.layouts.current(workbook));
         view_update.layout_id =
-            layout.filter(|_| std::mem::replace(&mut client.told_layout, layout) != layout);
+            layout.filter(|_| std::mem::replace(&mut client.sent_layout, layout) != layout);
         view_update.synced = stale.synced;
         view_update.conflicts = stale.conflicts.then(|| match client.user.role >= AccessRole::Write {
             true => self.document.conflicts(&client.user.context.locale),

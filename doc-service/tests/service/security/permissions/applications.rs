@@ -78,7 +78,7 @@ fn public_key_accepts_only_tokens_with_a_matching_algorithm() {
         let service = start_service_on(&cluster, &["--public-key", file.to_str().unwrap()]);
         let mut sign =
             |kid, head| text(&mut issuer, "sign", json!({ "kid": kid, "head": head, "claims": claims }));
-        for (token, words) in [
+        for (token, message) in [
             (sign("ours", json!({})), "read"),
             (sign("other", json!({})), "the token signature is invalid"),
             (sign("ours", json!({ "alg": "EdDSA" })), "not signed with a trusted key"),
@@ -88,7 +88,7 @@ fn public_key_accepts_only_tokens_with_a_matching_algorithm() {
             ),
         ] {
             let answer = role(&service, &token, "notes");
-            assert!(answer.contains(words), "{alg}, {words}: {answer}");
+            assert!(answer.contains(message), "{alg}, {message}: {answer}");
         }
     }
 }
@@ -107,7 +107,7 @@ fn jwks_tokens_must_be_issued_for_this_service() {
         claims
     };
     let ours = || json!({ "aud": "rustidocs" });
-    for (service, kid, head, more, words) in [
+    for (service, kid, head, more, message) in [
         (&plain, "r", json!({}), ours(), "read"),
         (&plain, "e", json!({}), ours(), "read"),
         (&plain, "e2", json!({}), ours(), "read"),
@@ -123,7 +123,7 @@ fn jwks_tokens_must_be_issued_for_this_service() {
     ] {
         let request = json!({ "kid": kid, "head": head, "claims": claims(more) });
         let answer = role(service, &text(&mut issuer, "sign", request.clone()), "notes");
-        assert!(answer.contains(words), "{request}: {answer}");
+        assert!(answer.contains(message), "{request}: {answer}");
     }
     let confused = forge_token(json!({ "alg": "HS256", "kid": "r" }), claims(ours()), hmac_signer(&pem));
     assert!(role(&plain, &confused, "notes").contains("not signed with a trusted key"));

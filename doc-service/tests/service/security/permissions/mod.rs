@@ -149,16 +149,16 @@ async fn client_can_subscribe_to_role_changes() {
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
     let link = ask("POST", "/documents/notes/links", Some(json!({ "role": "write", "name": "Ben" }))).json();
     let mut ben = Ws::connect(&stage.address(), &format!("{}&access=1", link_socket_path(&link))).await;
-    let told = |message: &[u8]| match Message::decode(message) {
+    let reported = |message: &[u8]| match Message::decode(message) {
         Ok(Message::Access(json)) => Access::from_json(json),
         _ => None,
     };
-    let access = told(&ben.receive().await.unwrap()).expect("the access message should come first");
+    let access = reported(&ben.receive().await.unwrap()).expect("the access message should come first");
     assert_eq!((access.role, access.name.as_deref(), access.links), (AccessRole::Write, Some("Ben"), false));
     let path = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &path, Some(json!({ "role": "read" }))).status, 200);
     let changed = loop {
-        if let Some(access) = told(&ben.receive().await.unwrap()) {
+        if let Some(access) = reported(&ben.receive().await.unwrap()) {
             break access;
         }
     };
@@ -258,8 +258,8 @@ async fn display_name_is_taken_from_the_token() {
     let update = awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
     ben.send(&Message::Awareness(&update).encode()).await;
     let seen = loop {
-        let heard = ana.receive().await.unwrap();
-        if let Ok(Message::Awareness(update)) = Message::decode(&heard) {
+        let received = ana.receive().await.unwrap();
+        if let Ok(Message::Awareness(update)) = Message::decode(&received) {
             break awareness::decode(update).unwrap()[0].state.to_owned();
         }
     };
@@ -285,8 +285,8 @@ async fn open_spreadsheets_are_limited_per_user() {
             continue;
         }
         let closed = browser.wait_closed().await;
-        let words = "at_capacity: too many open spreadsheets using your link or token, try again later";
-        assert_eq!((closed.code, closed.reason.as_str()), (1013, words));
+        let message = "at_capacity: too many open spreadsheets using your link or token, try again later";
+        assert_eq!((closed.code, closed.reason.as_str()), (1013, message));
     }
     // The spreadsheets stay open for a while, so they still count toward the limit.
     open.clear();

@@ -266,7 +266,7 @@ export class SheetConnection {
     for (const { n, entry } of this.unsaved) {
       if (entry === undefined || !this.journal.has(entry)) continue
       const note = notes.find(note => note.n === n && note.code !== 'unlisted')
-      if (note !== undefined) this.journal.show(entry, errorMessage({ code: note.code, detail: note.words }))
+      if (note !== undefined) this.journal.show(entry, errorMessage({ code: note.code, detail: note.message }))
       else if (n > this.done && n < unreportedBefore) this.journal.show(entry, messages.kept.maybeRefused)
     }
   }

@@ -76,8 +76,8 @@ fn pieces<'a>(runs: &[InlineRun<'a>], place: InlineContext) -> Vec<Piece<'a>> {
             Inline::Text(text) => {
                 let rest = text.trim_start_matches(' ');
                 gap.push_str(&text[..text.len() - rest.len()]);
-                let words = rest.trim_end_matches(' ');
-                (escape(words), &rest[words.len()..])
+                let content = rest.trim_end_matches(' ');
+                (escape(content), &rest[content.len()..])
             }
         };
         if written.is_empty() {

@@ -6,7 +6,7 @@ use shared::protocol::lib0::{Lib0Error, Lib0Reader, NUMBER_MAX};
 use super::formats::{ByteBudget, Formats};
 use super::tree::{TreeItem, TypeNode};
 use super::xml;
-use crate::update::content::{ARRAY, TEXT, UNSAID, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT};
+use crate::update::content::{ARRAY, TEXT, UNSPECIFIED, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT};
 
 /// Converts a type to JSON.
 pub(super) fn from_node(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
@@ -44,8 +44,8 @@ fn children(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
         matches!(item, TreeItem::Type(TypeNode { kind: XML_ELEMENT | XML_HOOK | XML_TEXT, .. }))
     };
     match node.kind {
-        UNSAID | XML_FRAGMENT if node.children.iter().all(is_xml) => xml::markup(node, budget).into(),
-        UNSAID | XML_FRAGMENT | TEXT if node.has_text() => text_to_json(node, budget),
+        UNSPECIFIED | XML_FRAGMENT if node.children.iter().all(is_xml) => xml::markup(node, budget).into(),
+        UNSPECIFIED | XML_FRAGMENT | TEXT if node.has_text() => text_to_json(node, budget),
         _ => node.children.iter().map(|child| item_to_json(child, budget)).collect(),
     }
 }

@@ -56,7 +56,7 @@ const INDENTED_BYTES_MAX: usize = 64 * 1024;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Contents {
     /// Name and text of each root type that contains text or XML.
-    words: Vec<(String, String)>,
+    texts: Vec<(String, String)>,
     /// Root types as JSON.
     types: Map<String, Value>,
     /// Names of the root types that are maps or arrays.
@@ -75,7 +75,7 @@ impl Contents {
         let bytes = document.encode_since(&StateVector::new())?;
         let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
         let tree = Tree::new(&lists, &bytes);
-        let (mut words, mut types, budget) =
+        let (mut texts, mut types, budget) =
             (Vec::new(), Map::new(), ByteBudget::with_limit(DOCUMENT_BYTES_MAX));
         let mut data_roots = Vec::new();
         for name in lists.roots() {
@@ -85,7 +85,7 @@ impl Contents {
             }
             let letters = plain_text::extract(&root);
             if name != META && !letters.trim().is_empty() {
-                words.push((name.to_owned(), letters));
+                texts.push((name.to_owned(), letters));
             }
             if !root.has_text() && !root.child_types().any(|it| matches!(it.kind, XML_ELEMENT | XML_TEXT)) {
                 data_roots.push(name.to_owned());
@@ -94,14 +94,14 @@ impl Contents {
             let too_long = || json!({ "error": "the formatting and attributes are too large to display" });
             types.insert(name.to_owned(), if budget.is_exceeded() { too_long() } else { shown });
         }
-        words.sort_by_key(|(name, _)| name != CONTENT);
-        Ok(Contents { words, types, data_roots, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
+        texts.sort_by_key(|(name, _)| name != CONTENT);
+        Ok(Contents { texts, types, data_roots, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
     }
 
     /// Returns the contents as plain text.
     pub fn text(&self) -> String {
         let data = || self.types.iter().filter(|(name, _)| *name != META);
-        if self.words.is_empty() {
+        if self.texts.is_empty() {
             return match self.types.get(CONTENT) {
                 Some(Value::String(blank)) if data().count() == 1 => blank.clone(),
                 _ if data().next().is_none() => String::new(),
@@ -114,7 +114,7 @@ impl Contents {
             };
         }
         let mut text = String::new();
-        for (_, letters) in &self.words {
+        for (_, letters) in &self.texts {
             if !text.is_empty() && !text.ends_with('\n') {
                 text.push('\n');
             }
@@ -136,8 +136,8 @@ impl Contents {
     /// Returns true if the document can be edited as plain text, meaning that all of its text is in `content`
     /// and the other roots contain only data.
     pub fn is_plain_text(&self) -> bool {
-        let others_have_words = self.words.iter().any(|(name, _)| name != CONTENT);
-        !others_have_words && (self.is_text || self.types.keys().all(|name| name == META))
+        let others_have_text = self.texts.iter().any(|(name, _)| name != CONTENT);
+        !others_have_text && (self.is_text || self.types.keys().all(|name| name == META))
     }
 }
 

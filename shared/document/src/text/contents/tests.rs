@@ -31,8 +31,8 @@ fn paragraphs_and_headings_are_extracted_as_plain_text_and_markup() {
             page.push_back(txn, XmlElementPrelim::new("heading", [XmlTextPrelim::new("Plan").into()]));
         yrs::Xml::insert_attribute(&heading, txn, "level", 2);
         let paragraph = page.push_back(txn, XmlElementPrelim::empty("paragraph"));
-        let words = paragraph.push_back(txn, XmlTextPrelim::new("Buy milk"));
-        words.format(txn, 4, 4, [("bold".into(), Any::Map(Default::default()))].into());
+        let content = paragraph.push_back(txn, XmlTextPrelim::new("Buy milk"));
+        content.format(txn, 4, 4, [("bold".into(), Any::Map(Default::default()))].into());
         paragraph.push_back(txn, XmlElementPrelim::empty("hardBreak"));
         paragraph.push_back(txn, XmlTextPrelim::new("and bread"));
         page.push_back(txn, XmlElementPrelim::empty("paragraph"));

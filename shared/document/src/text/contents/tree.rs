@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
 use crate::guard::Lists;
-use crate::update::content::{self, UNSAID};
+use crate::update::content::{self, UNSPECIFIED};
 use crate::update::parser::{Id, Parent, Update, UpdateBlock};
 
 /// String tag in lib0's value encoding.
@@ -93,7 +93,7 @@ impl<'l, 'a> Tree<'l, 'a> {
     /// Returns a root type with all its content. Types are nested at most
     /// [`shared::limits::UPDATE_NESTING_MAX`] levels deep.
     pub(crate) fn root(&self, name: &'a str) -> TypeNode<'a> {
-        self.node(Parent::Root(name), UNSAID, "")
+        self.node(Parent::Root(name), UNSPECIFIED, "")
     }
 
     fn node(&self, parent: Parent<'a>, kind: u8, name: &'a str) -> TypeNode<'a> {

@@ -256,13 +256,13 @@ fn is_underline(property: &Element) -> bool {
 /// Returns true if a run is underlined, unless it is between underlined words.
 fn is_underlined_alone(run: &Element, paragraph: &Element) -> bool {
     let is_underlined = |it: &Element| it.find_all("u").into_iter().any(is_underline);
-    let has_words = |it: &&Element| !it.joined_text("t").trim().is_empty();
+    let has_text = |it: &&Element| !it.joined_text("t").trim().is_empty();
     let after = paragraph.children.iter().skip_while(|it| !std::ptr::eq(*it, run));
     let before = paragraph.children.iter().rev().skip_while(|it| !std::ptr::eq(*it, run));
     is_underlined(run)
         && before
-            .filter(has_words)
-            .zip(after.filter(has_words))
+            .filter(has_text)
+            .zip(after.filter(has_text))
             .next()
             .is_none_or(|(a, b)| !is_underlined(a) || !is_underlined(b))
 }
@@ -320,11 +320,11 @@ fn field_link(code: &str, html: String) -> String {
     }
     let Some(arguments) = code.trim().strip_prefix("HYPERLINK") else { return html };
     let parts = arguments.split('"').enumerate();
-    let words: Vec<_> = parts
+    let text: Vec<_> = parts
         .flat_map(|(at, it)| if at % 2 == 1 { vec![it] } else { it.split_whitespace().collect() })
         .collect();
-    let fragment = words.iter().skip_while(|it| **it != "\\l").nth(1);
-    link(words.first().copied().filter(|it| !it.starts_with('\\')), fragment.copied(), html)
+    let fragment = text.iter().skip_while(|it| **it != "\\l").nth(1);
+    link(text.first().copied().filter(|it| !it.starts_with('\\')), fragment.copied(), html)
 }
 
 fn link(url: Option<&str>, fragment: Option<&str>, html: String) -> String {

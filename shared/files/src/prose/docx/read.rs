@@ -34,9 +34,9 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
         package.visit_trees(&header.target, &["p"], |it| {
             // Page numbers are not lost, because printing and exporting add them.
             let text = it.joined_text("t");
-            let has_words = text.replace("Page", "").replace("of", "").contains(char::is_alphabetic);
+            let has_text = text.replace("Page", "").replace("of", "").contains(char::is_alphabetic);
             let has_numbers = text.contains(char::is_numeric) && !it.contains(&["fldChar", "fldSimple"]);
-            if has_words || has_numbers || it.contains(&["blip", "imagedata", "textpath"]) {
+            if has_text || has_numbers || it.contains(&["blip", "imagedata", "textpath"]) {
                 imported.record_loss(LossKind::Headers, &text);
             }
         })?;

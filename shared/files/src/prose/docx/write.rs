@@ -310,8 +310,8 @@ impl Writer<'_> {
                     (Some("FootnoteReference"), format!(r#"<w:footnoteReference w:id="{}"/>"#, at + 1))
                 }
                 Inline::Note(at) => (Some("FootnoteReference"), text_xml(&(at + 1).to_string())),
-                Inline::Picture { address, words, width: wanted } => {
-                    (None, self.image(address, words, *wanted, width).unwrap_or_default())
+                Inline::Picture { address, caption, width: wanted } => {
+                    (None, self.image(address, caption, *wanted, width).unwrap_or_default())
                 }
             };
             let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look, self.font_size));
@@ -327,7 +327,7 @@ impl Writer<'_> {
     }
 
     /// Returns an image at 96 DPI, scaled down to fit if needed.
-    fn image(&mut self, address: &str, words: &str, wanted: Option<u16>, width: usize) -> Option<String> {
+    fn image(&mut self, address: &str, caption: &str, wanted: Option<u16>, width: usize) -> Option<String> {
         /// English Metric Units per twip.
         const UNITS: f64 = 635.0;
         let (picture, _) = self.text.image(address)?;
@@ -337,7 +337,7 @@ impl Writer<'_> {
         let target = self.relationship_id("image", format!("media/{}", picture.name).into());
         self.drawings += 1;
         let names =
-            format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escape_markup(words));
+            format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escape_markup(caption));
         Some(format!(
             r#"<w:drawing><wp:inline distT="0" distB="0" distL="0" distR="0"><wp:extent {size}/><wp:docPr {names}/><a:graphic><a:graphicData uri="{SCHEMAS}/drawingml/2006/picture"><pic:pic><pic:nvPicPr><pic:cNvPr {names}/><pic:cNvPicPr/></pic:nvPicPr><pic:blipFill><a:blip r:embed="{target}"/><a:stretch><a:fillRect/></a:stretch></pic:blipFill><pic:spPr><a:xfrm><a:off x="0" y="0"/><a:ext {size}/></a:xfrm><a:prstGeom prst="rect"><a:avLst/></a:prstGeom></pic:spPr></pic:pic></a:graphicData></a:graphic></wp:inline></w:drawing>"#
         ))

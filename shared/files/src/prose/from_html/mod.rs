@@ -254,9 +254,9 @@ impl Normalizer<'_> {
     }
 
     fn image(&mut self, node: &Node<'_>, look: &InlineFormat) {
-        let [address, words] = ["src", "alt"].map(|name| attribute(node, name).unwrap_or_default());
+        let [address, alt_text] = ["src", "alt"].map(|name| attribute(node, name).unwrap_or_default());
         let width = attribute(node, "width").and_then(|it| it.parse::<u16>().ok()).map(|it| format!("|{it}"));
-        let alt = words.split_whitespace().collect::<Vec<_>>().join(" ") + &width.unwrap_or_default();
+        let alt = alt_text.split_whitespace().collect::<Vec<_>>().join(" ") + &width.unwrap_or_default();
         if address.starts_with("data:") || !address.is_empty() && is_safe_url(&address) {
             self.out.inline(
                 &format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&alt)),
@@ -264,7 +264,7 @@ impl Normalizer<'_> {
             );
         } else {
             self.lose(LossKind::Pictures);
-            self.out.write_text(&words, look);
+            self.out.write_text(&alt_text, look);
         }
     }
 

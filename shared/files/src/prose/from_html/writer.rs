@@ -43,7 +43,7 @@ pub(super) struct HtmlWriter {
     html: String,
     place: TextContext,
     /// True if the current paragraph, item or line contains text.
-    has_words: bool,
+    has_text: bool,
     /// Pending space or break to emit before the next text.
     space: &'static str,
     /// The open formats, outermost first.
@@ -74,7 +74,7 @@ impl HtmlWriter {
 
     pub(super) fn write_text(&mut self, text: &str, look: &InlineFormat) {
         for part in text.split_inclusive(is_mark) {
-            self.write_words(part.trim_end_matches(is_mark), look);
+            self.write_formatted(part.trim_end_matches(is_mark), look);
             match part.chars().next_back().filter(|it| is_mark(*it)) {
                 Some(mark) if u32::from(mark) % 2 == 1 => self.prefix.push(mark),
                 Some(mark) if self.text_end > 0 => {
@@ -86,27 +86,27 @@ impl HtmlWriter {
         }
     }
 
-    fn write_words(&mut self, text: &str, look: &InlineFormat) {
+    fn write_formatted(&mut self, text: &str, look: &InlineFormat) {
         // Browsers copy the spaces around formatted text as non-breaking spaces.
         let is_space = |letter: char| letter.is_ascii_whitespace() || letter == '\u{a0}';
-        let words = text.trim_matches(is_space);
+        let content = text.trim_matches(is_space);
         if text.starts_with(is_space) && self.space.is_empty() {
             self.space = " ";
         }
-        if !words.is_empty() {
-            let words = &words
+        if !content.is_empty() {
+            let content = &content
                 .strip_prefix(":::")
                 .filter(|_| !look.is_code)
-                .map_or(words.into(), |it| format!("{BACKSLASH}:::{it}"));
+                .map_or(content.into(), |it| format!("{BACKSLASH}:::{it}"));
             let escape =
                 |html: String, it| html.replace(&format!("{it}{it}"), &format!("{it}{BACKSLASH}{it}"));
             let signs = |word: &str| if look.is_code || word.contains("://") { "" } else { "=%" };
-            let mut html = escape_text(words);
+            let mut html = escape_text(content);
             // A last word like `^3f9a1c` would be hidden as a block id.
             let caret = html.rfind('^').filter(|at| html.len() - at == "^3f9a1c".len() && !look.is_code);
             caret.inspect(|at| html.insert_str(*at, BACKSLASH));
-            let words = html.split_inclusive(' ').map(|it| signs(it).chars().fold(it.to_owned(), escape));
-            self.write(&words.collect::<String>(), look);
+            let content = html.split_inclusive(' ').map(|it| signs(it).chars().fold(it.to_owned(), escape));
+            self.write(&content.collect::<String>(), look);
             self.space = if text.ends_with(is_space) { " " } else { "" };
         }
     }
@@ -125,9 +125,9 @@ impl HtmlWriter {
 
     /// Writes a task checkbox at the start of a list item, and a checkbox symbol elsewhere.
     pub(super) fn write_task_checkbox(&mut self, is_done: bool) {
-        if self.place == TextContext::Item && !self.has_words {
+        if self.place == TextContext::Item && !self.has_text {
             self.write_prefix(if is_done { "[x] " } else { "[ ] " }, false);
-        } else if self.is_in_line() && !self.has_words {
+        } else if self.is_in_line() && !self.has_text {
             self.write_prefix(if is_done { "☒ " } else { "☐ " }, false);
         } else {
             self.write_text(if is_done { "☒ " } else { "☐ " }, &InlineFormat::default());
@@ -139,7 +139,7 @@ impl HtmlWriter {
         self.close(0, false);
         let is_first = self.ends_with("<td>") || self.ends_with("<th>");
         self.html += &source(&format!("{}{markdown}", if starts_line && !is_first { "<br>" } else { "" }));
-        self.has_words = false;
+        self.has_text = false;
     }
 
     /// Writes a code block. `class` names its language.
@@ -168,7 +168,7 @@ impl HtmlWriter {
     pub(super) fn write_separator(&mut self) {
         if self.is_in_line() {
             self.space = "<br>";
-        } else if self.has_words {
+        } else if self.has_text {
             self.end_paragraph();
         }
     }
@@ -216,7 +216,7 @@ impl HtmlWriter {
             .zip(&wanted)
             .take_while(|(open, tag)| open.tag == **tag && space != "<br>")
             .count();
-        let is_tight = space.is_empty() && self.has_words;
+        let is_tight = space.is_empty() && self.has_text;
         // A dollar sign before a digit does not end an equation.
         if is_tight && html.starts_with(char::is_numeric) && self.ends_with(&format!("$\"></{SOURCE_TAG}>")) {
             self.html += &source("<!-- -->");
@@ -229,7 +229,7 @@ impl HtmlWriter {
             self.html += BACKSLASH;
         }
         let space = if space == "<br>" && self.is_in_line() { &source(space) } else { space };
-        self.html.push_str(if self.has_words { space } else { "" });
+        self.html.push_str(if self.has_text { space } else { "" });
         let start = self.html.len();
         self.open.extend(wanted.into_iter().skip(kept).map(|tag| OpenFormat { tag, start, is_joined }));
         // At the start of the text, a mark would prevent `htmd` from escaping a list or heading marker.
@@ -237,7 +237,7 @@ impl HtmlWriter {
         self.html.extend([&if marks.is_empty() || look.is_code { marks } else { source(&marks) }, html]);
         self.text_end = self.html.len();
         self.has_formats |= !self.open.is_empty();
-        self.has_words = true;
+        self.has_text = true;
     }
 
     /// Closes all but the first `kept` formats. `is_followed` is true if a word or format comes right after.
@@ -263,7 +263,7 @@ impl HtmlWriter {
     fn end_paragraph(&mut self) {
         self.close(0, false);
         self.html.push_str(if self.place == TextContext::Paragraph { "</p>" } else { "" });
-        (self.place, self.has_words, self.space) = (TextContext::BetweenBlocks, false, "");
+        (self.place, self.has_text, self.space) = (TextContext::BetweenBlocks, false, "");
     }
 }
 
@@ -272,8 +272,8 @@ fn ends_in_word(html: &str) -> bool {
 }
 
 /// Escapes text or a URL for HTML. Input that has no semicolon cannot contain an entity.
-pub(super) fn escape_text(words: &str) -> String {
-    if words.contains(';') { escape_markup(words) } else { escape_markup(&words.replace('&', AMPERSAND)) }
+pub(super) fn escape_text(text: &str) -> String {
+    if text.contains(';') { escape_markup(text) } else { escape_markup(&text.replace('&', AMPERSAND)) }
 }
 
 pub(super) fn source(markdown: &str) -> String {

@@ -84,15 +84,15 @@ impl RespConnection {
     }
 
     /// Sends one command.
-    pub(crate) async fn send(&mut self, words: &[impl AsRef<[u8]>], deadline: Instant) -> io::Result<()> {
+    pub(crate) async fn send(&mut self, argv: &[impl AsRef<[u8]>], deadline: Instant) -> io::Result<()> {
         let mut request = Vec::new();
-        write::request(&mut request, words);
+        write::request(&mut request, argv);
         self.write(&request, deadline).await
     }
 
     /// Sends one command and reads its reply.
-    pub(crate) async fn call(&mut self, words: &[&str], deadline: Instant) -> io::Result<Value> {
-        self.send(words, deadline).await?;
+    pub(crate) async fn call(&mut self, argv: &[&str], deadline: Instant) -> io::Result<Value> {
+        self.send(argv, deadline).await?;
         self.read(deadline).await
     }
 

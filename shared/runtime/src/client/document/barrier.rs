@@ -148,10 +148,10 @@ pub(super) async fn wait_for_durability(
     connection: u64,
     last_write: Option<Command>,
 ) -> Result<bool, String> {
-    let words = |error: ClientError| error.to_string();
+    let describe = |error: ClientError| error.to_string();
     loop {
-        let capabilities = core.capabilities.get(core, primary).await.map_err(words)?;
-        core.capabilities.check(core).await.map_err(words)?;
+        let capabilities = core.capabilities.get(core, primary).await.map_err(describe)?;
+        core.capabilities.check(core).await.map_err(describe)?;
         let replicas = i64::from(has_replica(core, primary).await? && !capabilities.waits_for_in_sync_set());
         let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
         let disk = i64::from(capabilities.can_wait_for_fsync());
@@ -174,7 +174,7 @@ pub(super) async fn wait_for_durability(
             return Err("received too few replies".to_owned());
         };
         if Info::from_reply(memory).is_none_or(|memory| memory.eviction_policy().is_some()) {
-            core.capabilities.refresh(core, primary).await.map_err(words)?;
+            core.capabilities.refresh(core, primary).await.map_err(describe)?;
             return Err("the node may evict keys".to_owned());
         }
         let reached = match answer {

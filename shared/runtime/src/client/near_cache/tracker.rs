@@ -163,5 +163,5 @@ fn handle_reply(store: &mut Store, (sent, read): (Instant, ReadRequest), reply: 
     if let Some(key) = &read.key {
         store.put(key, value.clone());
     }
-    let _unheard = read.answer.send(value);
+    let _unreceived = read.answer.send(value);
 }

@@ -57,7 +57,7 @@ async fn run(
                 output: Vec::new(),
                 topics: HashMap::new(),
                 asked: VecDeque::new(),
-                heard: Instant::now(),
+                last_received: Instant::now(),
                 pinged: false,
             };
             let Err(why) = connection.serve(&mut subscribers, changes).await;
@@ -103,7 +103,7 @@ struct SubscriberConnection {
     /// Requests awaiting a reply, oldest first.
     asked: VecDeque<Request>,
     /// When data last arrived from the server.
-    heard: Instant,
+    last_received: Instant,
     /// True if a `PING` has been sent since data was last received.
     pinged: bool,
 }
@@ -183,7 +183,7 @@ impl SubscriberConnection {
         if !self.connection.try_fill()? {
             return Ok(Vec::new());
         }
-        self.heard = Instant::now();
+        self.last_received = Instant::now();
         self.pinged = false;
         let mut back = Vec::new();
         while let Some(value) =
@@ -274,7 +274,7 @@ impl SubscriberConnection {
     }
 
     fn check_alive(&mut self) -> Result<(), String> {
-        let silent = self.heard.elapsed();
+        let silent = self.last_received.elapsed();
         let ping_interval = self.core.config.ping_interval;
         if self.topics.is_empty() && silent > ping_interval {
             return Err("no subscribers remain".to_owned());

@@ -62,8 +62,8 @@ fn message(
 mod tests {
     use super::*;
 
-    fn array(words: &[&'static str]) -> Value {
-        Value::Array(words.iter().map(|word| Value::Bulk(Bytes::from_static(word.as_bytes()))).collect())
+    fn array(argv: &[&'static str]) -> Value {
+        Value::Array(argv.iter().map(|word| Value::Bulk(Bytes::from_static(word.as_bytes()))).collect())
     }
 
     fn topic(kind: SubscriptionKind, name: &'static str) -> SubscriptionTopic {
@@ -74,13 +74,13 @@ mod tests {
     fn parses_all_message_kinds() {
         let bytes = |text: &'static str| Bytes::from_static(text.as_bytes());
         let (channel, payload) = (bytes("c"), bytes("x"));
-        for (words, topic) in [
+        for (argv, topic) in [
             (&["message", "c", "x"][..], topic(SubscriptionKind::Plain, "c")),
             (&["smessage", "c", "x"], topic(SubscriptionKind::Sharded, "c")),
             (&["pmessage", "*", "c", "x"], topic(SubscriptionKind::Pattern, "*")),
         ] {
             let (channel, payload) = (channel.clone(), payload.clone());
-            assert_eq!(PubSubNotice::parse(array(words)), PubSubNotice::Message { topic, channel, payload });
+            assert_eq!(PubSubNotice::parse(array(argv)), PubSubNotice::Message { topic, channel, payload });
         }
         assert_eq!(
             PubSubNotice::parse(array(&["sunsubscribe", "c", "0"])),
