@@ -57,7 +57,7 @@ pub enum PageOutput {
         /// True if there is something to redo.
         can_redo: bool,
     },
-    /// The user's personal filters changed. These commands restore them.
+    /// The user's personal filters changed.
     Filters(Vec<rustidocs_editor::SavedFilter>),
     /// An operation failed. Contains a user-facing error message.
     Notice(String),

@@ -212,7 +212,7 @@ impl SheetPage {
     fn report_ready(&self, sender: &ComponentSender<Self>) {
         if self.has_arrived && !self.binding.is_opening() {
             self.place.take().into_iter().for_each(|place| self.binding.restore_cursor(place));
-            self.filters.take().into_iter().for_each(|command| self.binding.restore_filter(command));
+            self.filters.take().into_iter().for_each(|filter| self.binding.restore_filter(filter));
             if !self.binding.is_busy() {
                 self.notice.mark_loaded();
             }

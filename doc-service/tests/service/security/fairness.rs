@@ -18,8 +18,11 @@ use crate::support::ws::Ws;
 
 fn setup() -> ServiceFixture {
     let cluster = Cluster::start_rustidocs(1, 0);
-    let options = write_keys(cluster.dir().path());
-    ServiceFixture::with_cluster(cluster, &options.each_ref().map(String::as_str))
+    let keys = write_keys(cluster.dir().path());
+    let mut options: Vec<&str> = keys.iter().map(String::as_str).collect();
+    // An operator who turns on the request log asks for one line per request.
+    options.extend(["--log", "info,doc_service=debug,doc_service::api::http::layers::logging=info"]);
+    ServiceFixture::with_cluster(cluster, &options)
 }
 
 fn admin_token() -> String {

@@ -18,7 +18,7 @@ async fn documents_inherit_from_nested_folders_across_renames() {
     let [ana, ben, cleo] = ["Ana", "Ben", "Cleo"].map(|name| root.add_member(name, "write"));
     let old = create_in(&ana, "Work/2026");
     ana.request("PUT /folders/Work", json!({ "owner": ana.id, "people": { &ben.id: "write" } }));
-    ana.request("PUT /folders/Work/2026", json!({ "owner": ana.id, "people": { &cleo.id: "comment" } }));
+    ana.request("PUT /folders/Work%2F2026", json!({ "owner": ana.id, "people": { &cleo.id: "comment" } }));
     let (by_ben, top) = (create_in(&ben, "Work/2026/May"), create_in(&ben, "Work"));
     let roles = |id: &str| json!([&ana, &ben, &cleo].map(|user| user.role(id)));
     let check = || {
@@ -33,19 +33,19 @@ async fn documents_inherit_from_nested_folders_across_renames() {
     ben.request(&format!("PATCH /documents/{old}"), json!({ "folder": "Work/2026/June" }));
     assert_eq!(ben.status(&format!("PATCH /documents/{old}"), json!({ "folder": "Mine" })), 403);
     assert_eq!(ben.status("PATCH /folders/Work", json!({ "path": "Mine" })), 403);
-    assert_eq!(ben.status("PUT /folders/Work/Drafts", json!({ "owner": ben.id })), 403);
+    assert_eq!(ben.status("PUT /folders/Work%2FDrafts", json!({ "owner": ben.id })), 403);
     ana.request("PATCH /folders/Work", json!({ "path": "Archive / Work" }));
     check();
     assert_eq!(cleo.list_field("/folders", "path"), ["Archive/Work/2026"]);
     assert_eq!(ana.get(&format!("/documents/{old}"))["folder"], "Archive/Work/2026/June");
 
     let mut tab = ben.open(&old).await;
-    ana.request("PATCH /folders/Archive/Work/2026", json!({ "path": "2026" }));
+    ana.request("PATCH /folders/Archive%2FWork%2F2026", json!({ "path": "2026" }));
     assert_eq!(tab.wait_closed().await.code, 4403);
     assert_eq!(roles(&old), json!(["admin", null, "comment"]));
     root.request(&format!("DELETE /members/{}?new_owner={}", ana.id, cleo.id), NULL);
     assert_eq!(cleo.role(&top), "admin");
-    cleo.request("DELETE /folders/Archive/Work", NULL);
+    cleo.request("DELETE /folders/Archive%2FWork", NULL);
     assert_eq!(roles(&top), json!([null, "admin", null]));
 }
 

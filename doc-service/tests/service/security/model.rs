@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::{Cluster, cases, test_seed, wait};
 use serde_json::{Value, json};
+use shared::names::path_segment;
 
 use crate::support::team::{TestUser, start_fixture};
 
@@ -65,7 +66,10 @@ fn nobody_can_read_more_than_was_intended() {
     let (mut paths, mut readers) = (["A".to_owned(), "A/B".to_owned()], [BTreeSet::new(), BTreeSet::new()]);
     let share_folder = |path: &str, readers: &BTreeSet<usize>| {
         let people: Value = readers.iter().map(|at| (&members[*at].id, "read")).collect();
-        root.request(&format!("PUT /folders/{path}"), json!({ "owner": keeper.id, "people": people }));
+        root.request(
+            &format!("PUT /folders/{}", path_segment(path)),
+            json!({ "owner": keeper.id, "people": people }),
+        );
     };
     paths.iter().for_each(|path| share_folder(path, &BTreeSet::new()));
     let (mut removed, mut suspended) = (BTreeSet::new(), BTreeSet::new());
@@ -144,7 +148,10 @@ fn nobody_can_read_more_than_was_intended() {
                 share_folder(&paths[at], &readers[at]);
             }
             28 if !is_team_rolled_back && documents.iter().all(|it| !it.is_trashed && !it.is_rolled_back) => {
-                root.request(&format!("PATCH /folders/{}", paths[0]), json!({ "path": format!("R{step}") }));
+                root.request(
+                    &format!("PATCH /folders/{}", path_segment(&paths[0])),
+                    json!({ "path": format!("R{step}") }),
+                );
                 paths = [format!("R{step}"), format!("R{step}/B")];
             }
             29 => {

@@ -12,7 +12,8 @@ use crate::support::yjs::Yjs;
 
 /// Returns a token's role in a document, or the rejection message.
 fn role(service: &Service, token: &str, document: &str) -> String {
-    let answer = send_request(service, token, "GET", &format!("/documents/{document}/access"), None);
+    let path = format!("/documents/{}/access", document.replace('/', "%2F"));
+    let answer = send_request(service, token, "GET", &path, None);
     if answer.status == 200 { answer.json()["role"].as_str().unwrap().to_owned() } else { answer.error() }
 }
 
