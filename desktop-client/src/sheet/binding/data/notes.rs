@@ -142,8 +142,8 @@ impl Binding {
             list.append(&label.build());
         }
         if more > 0 {
-            let items = tr!("{more} more not shown. Type the value in the cell.", more);
-            list.append(&gtk::Label::builder().label(items).css_classes(["dim-label"]).build());
+            let hint = tr!("{more} more not shown. Type the value in the cell.", more);
+            list.append(&gtk::Label::builder().label(hint).css_classes(["dim-label"]).build());
         }
         let scroll = scrolled_up_to(LIST_HEIGHT_MAX, &list);
         scroll.set_propagate_natural_width(true);
