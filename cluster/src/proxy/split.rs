@@ -183,7 +183,7 @@ mod tests {
         assert_eq!(joined(MergeStrategy::Sum, &[(":2\r\n", &[0, 1]), (":0\r\n", &[2])]), ":2\r\n");
         assert_eq!(joined(MergeStrategy::Ok, &[("+OK\r\n", &[0]), ("+OK\r\n", &[1])]), "+OK\r\n");
         assert_eq!(joined(MergeStrategy::Ok, &[("+OK\r\n", &[0]), ("-OOM no\r\n", &[1])]), "-OOM no\r\n");
-        assert!(joined(MergeStrategy::Values, &[("*1\r\n:1\r\n", &[0, 1])]).starts_with("-ERR"));
-        assert!(joined(MergeStrategy::Sum, &[("+OK\r\n", &[0])]).starts_with("-ERR"));
+        assert!(joined(MergeStrategy::Values, &[("*1\r\n:1\r\n", &[0, 1])]).starts_with("-PROXYERR"));
+        assert!(joined(MergeStrategy::Sum, &[("+OK\r\n", &[0])]).starts_with("-PROXYERR"));
     }
 }

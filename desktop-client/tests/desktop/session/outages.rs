@@ -110,7 +110,7 @@ fn offline_text_is_not_merged_into_spreadsheet_with_same_id() {
     ana.wait_saved();
     assert_eq!(ana.cell("A1"), "");
     let roots = backend.service.get("/documents/R%26D/roots").unwrap();
-    assert!(roots.contains(r#""count":0"#), "{roots}");
+    assert!(roots.contains(r#""total":0"#), "{roots}");
 }
 
 #[test]

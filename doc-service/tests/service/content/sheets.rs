@@ -244,7 +244,7 @@ async fn selected_cells_can_be_summed_searched_and_filled() {
     ana.wait("the sum is there", has("summary", sum("9", "3", 3))).await;
     ben.type_into("A2", "0").await;
     ana.wait("the sum follows", has("summary", sum("4.5", "1.5", 3))).await;
-    ana.send_json(json!({ "do": "find", "text": "PAINT" })).await;
+    ana.send_json(json!({ "do": "find", "find": "PAINT" })).await;
     ana.wait("it is found", has("found", json!([1, 1, 0]))).await;
     assert_eq!(ana.latest["select"], range("A3", "A3"));
     ana.perform(json!({ "do": "fill", "range": range("B1", "B2"), "axis": "rows" })).await;

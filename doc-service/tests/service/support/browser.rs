@@ -15,6 +15,9 @@ use super::ws::SocketClosed;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Time limit for a condition to hold. Unlike a limit per message, keepalives do not extend it.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
 /// A connected web client.
 pub(crate) struct Browser {
     socket: WebSocketStream<TcpStream>,
@@ -115,12 +118,15 @@ impl Browser {
 
     /// Waits until a condition holds.
     pub(crate) async fn wait(&mut self, what: &str, is_so: impl Fn(&Browser) -> bool) {
-        while !is_so(self) {
-            match timeout(TIMEOUT, self.receive()).await {
-                Ok(Ok(())) => {}
-                Ok(Err(closed)) => panic!("{closed:?} while waiting until {what}"),
-                Err(_) => panic!("waited in vain until {what}: {:?} {:?}", self.cells, self.notes),
+        let waiting = async {
+            while !is_so(self) {
+                if let Err(closed) = self.receive().await {
+                    panic!("{closed:?} while waiting until {what}");
+                }
             }
+        };
+        if timeout(WAIT_MAX, waiting).await.is_err() {
+            panic!("timed out waiting until {what}: {:?} {:?}", self.cells, self.notes);
         }
     }
 

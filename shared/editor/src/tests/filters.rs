@@ -160,7 +160,7 @@ fn uncalculated_cells_are_neither_filtered_out_nor_sorted() {
     let sort = json!({"do": "sort", "range": "B2", "by": [{"column": "Price"}]});
     assert_eq!(run(sort), Err(CommandRejection::Uncalculated));
 
-    let condition = json!({"greater": "2"});
-    run(json!({"do": "filter_column", "col": 1, "condition": condition})).unwrap();
+    let by = json!([{"column": "Price", "condition": {"greater": "2"}}]);
+    run(json!({"do": "set_filter", "range": "A1", "by": by})).unwrap();
     assert_eq!(fixture.row_numbers(), [1, 2, 3, 5, 6, 7, 8]);
 }
