@@ -58,7 +58,7 @@ cargo xtask COMMAND
                      (to replay a run, set RUSTIDOCS_SEED to the seed that it printed)
   test --doc            run the doctests
   test --s3             part of --all: versions and backups against MinIO, SeaweedFS and Garage
-  test --openapi        part of --all: check the API against /openapi.json with schemathesis
+  test --openapi        part of --all: check the API against its description with schemathesis
   test --peers          part of --all: real rich text editors, MCP clients and generated API clients
   test --programs       part of --all: BullMQ, Celery and other Redis-based software against our node
   test --redis-suite [UNIT]…

@@ -99,7 +99,7 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
         backend.request("GET /folders", &json!({}))["data"][0]["path"] == "Team"
     });
     // Eve selected Owner for Ben, but did not save it.
-    let folder = backend.request("GET /folders", &json!({}))["folders"][0].take();
+    let folder = backend.request("GET /folders", &json!({}))["data"][0].take();
     let ben_id = issued["member"]["id"].as_str().unwrap_or_default();
     assert_eq!(folder["sharing"]["people"], json!({ ben_id: "comment" }));
     eve.press(&["ctrl+n"]);

@@ -62,7 +62,7 @@ soon inside rustidocs-server health
 inside grep -q '^http://' $data/first-link
 [ "$(inside ps -o user:20= -C rustidocs-server,rustidocs-node | sort -u)" = rustidocs ]
 [ "$(inside stat -c %a $settings $data | xargs)" = "600 700" ]
-[ "$(inside curl -so /dev/null -w '%{http_code}' http://127.0.0.1:8080/documents)" = 401 ]
+[ "$(inside curl -so /dev/null -w '%{http_code}' http://127.0.0.1:8080/api/v1/documents)" = 401 ]
 
 step "texts, formulas and files work within the limits of the unit"
 token=$(inside runuser -u rustidocs -- rustidocs-server token --secret-file $data/secret --everything --role admin)

@@ -122,7 +122,10 @@ mod tests {
         let again = user_claims(Some("ana"), "Ana with another token");
         let refused = |claims: &Claims, sheet: Option<&DocumentId>, what: &str| {
             let refused = quotas.acquire(claims, sheet).unwrap_err();
-            assert!(refused.to_string().starts_with(&format!("too many {what} using your link")), "{refused}");
+            assert!(
+                refused.to_string().starts_with(&format!("too many {what} using your link")),
+                "{refused}"
+            );
         };
         let mut permits: Vec<_> = (0..PERSON_SHEETS_MAX)
             .map(|number| quotas.acquire(&ana, Some(&sheet(number))).unwrap())

@@ -65,7 +65,7 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
         return Err(unknown_field(name));
     }
     let Some((name, at)) = find_ignored_field(json, &known) else { return Ok(command) };
-    let message = format!("unknown field `{name}`: see /openapi.json for the valid fields");
+    let message = format!("unknown field `{name}`: see /api/v1/openapi.json for the valid fields");
     Err(Problem::invalid(message).with_pointer(&at))
 }
 

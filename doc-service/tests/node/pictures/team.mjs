@@ -40,7 +40,7 @@ async function createDocuments (admin, { ana, ben, mei }) {
   await create(mei, 'press', 'Press release', '# Press release\n\nOur spring release is here.', 'Marketing')
 
   await create(ben, 'budget', 'Sample budget', JSON.parse(sample('budget.json')))
-  const { charts: [{ address }] } = await ben.api('GET /documents/budget/charts')
+  const { data: [{ address }] } = await ben.api('GET /documents/budget/charts')
   const withChart = text => text.replace('CHART_ID', address.split('/').at(-1))
   await ben.api('POST /documents/budget/commands', { commands: JSON.parse(withChart(sample('chart.json'))) })
   await create(ana, 'notes', 'Welcome', withChart(sample('welcome.md')))
