@@ -65,7 +65,8 @@ pub(super) struct Worker {
 
 impl Worker {
     pub(super) fn new(context: RoomContext) -> Worker {
-        let (directory, mailbox) = (context.directory.clone(), context.mailbox.clone());
+        let directory = context.directory.clone();
+        let mailbox = context.mailbox.clone();
         let lister =
             ListFetcher { directory, mailbox, is_current: Arc::default(), prefetcher: Arc::default() };
         Worker {
@@ -87,13 +88,16 @@ impl Worker {
         let mailbox = self.context.mailbox.clone();
         let waker = task::spawn(async move { mailbox.run_wake_loop(window).await });
         self.deliver_orphaned_edits();
+
         // Starred and recent documents are only available with a document service.
         let prefetch = matches!(*self.context.directory, Directory::Service(_))
             .then(|| task::spawn(self.lister.prefetcher.clone().run(self.context.clone())));
+
         let (changed, mut list_changes) = mpsc::channel(1);
         self.watch(ChangeTopic::List, changed);
         let mut list = interval(DIRECTORY_WAIT);
         list.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             tokio::select! {
                 biased;
@@ -115,8 +119,11 @@ impl Worker {
                 _ = list.tick() => self.list(),
             }
         }
+
         waker.abort();
-        prefetch.iter().for_each(JoinHandle::abort);
+        if let Some(prefetch) = &prefetch {
+            prefetch.abort();
+        }
         self.shut_down().await;
     }
 
@@ -154,7 +161,8 @@ impl Worker {
 
     fn start(&mut self, opening: RoomOptions) {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
-        let (document, opening_id) = (opening.document.clone(), opening.id);
+        let document = opening.document.clone();
+        let opening_id = opening.id;
         self.context.in_use.lock().insert(document.clone());
         let task = task::spawn(Driver::new(opening, self.context.clone(), receiver).run());
         self.rooms.insert(document, OpenRoom { opening_id, commands, task });
@@ -178,7 +186,7 @@ impl Worker {
             let lister = self.lister.clone();
             // List views are refreshed too. Search results are not, because searching is more expensive.
             let view =
-                Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
+                if self.search.search.is_empty() { self.search.clone() } else { ListFilter::default() };
             self.listing = Some(task::spawn(async move { lister.list(view).await }));
         }
     }

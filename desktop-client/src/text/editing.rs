@@ -32,7 +32,8 @@ impl EditHandle {
         input: &Rc<BufferBinding>,
         is_markdown: &Rc<Cell<bool>>,
     ) -> EditHandle {
-        let (handle, is_markdown) = (input.handle.clone(), Rc::clone(is_markdown));
+        let handle = input.handle.clone();
+        let is_markdown = Rc::clone(is_markdown);
         EditHandle { view: view.downgrade(), handle, input: Rc::downgrade(input), is_markdown }
     }
 
@@ -44,12 +45,16 @@ impl EditHandle {
     /// Runs an editing rule on the text and selection, and applies the resulting edit. Returns false if the
     /// rule produces no edit.
     pub(super) fn apply(&self, rule: impl FnOnce(&str, Selection) -> Option<MarkdownEdit>) -> bool {
-        let Some((view, input)) = self.editable_view().zip(self.input.upgrade()) else { return false };
-        let (buffer, text) = (view.buffer(), input.text());
+        let Some(view) = self.editable_view() else { return false };
+        let Some(input) = self.input.upgrade() else { return false };
+
+        let buffer = view.buffer();
+        let text = input.text();
         let [anchor, head] = [buffer.selection_bound(), buffer.get_insert()]
             .map(|mark| text.scalar_to_byte(buffer.iter_at_mark(&mark).offset() as usize));
         let Some(edit) = rule(&text.to_string(), Selection { anchor, head }) else { return false };
         input.run_command(&edit.splices);
+
         let place = |at: usize| buffer.iter_at_offset(edit.text[..at].chars().count() as i32);
         buffer.select_range(&place(edit.selection.head), &place(edit.selection.anchor));
         view.scroll_mark_onscreen(&buffer.get_insert());
@@ -65,7 +70,9 @@ impl EditHandle {
 
     /// Inserts a paragraph below an insertion point's line.
     pub(super) fn insert_block(&self, InsertionPoint(mark): &InsertionPoint, block: &str) {
-        let Some((buffer, input)) = mark.buffer().zip(self.input.upgrade()) else { return };
+        let Some(buffer) = mark.buffer() else { return };
+        let Some(input) = self.input.upgrade() else { return };
+
         let at = input.text().scalar_to_byte(buffer.iter_at_mark(mark).offset() as usize);
         if !self.apply(|text, selection| insert_block(text, selection, at, block)) {
             self.show_toast(tr("Nothing was inserted because this document can’t be edited right now."));
@@ -85,6 +92,8 @@ impl EditHandle {
 
 impl Drop for InsertionPoint {
     fn drop(&mut self) {
-        self.0.buffer().iter().for_each(|buffer| buffer.delete_mark(&self.0));
+        if let Some(buffer) = self.0.buffer() {
+            buffer.delete_mark(&self.0);
+        }
     }
 }

@@ -139,32 +139,38 @@ impl Component for TextPage {
         buffer.set_enable_undo(false);
         buffer.set_highlight_matching_brackets(false);
         buffer.set_highlight_syntax(false);
+
         let view = document_view(&buffer);
         let scroller = view.in_scrolled_window();
+
         // GTK emits this signal while validating the visible lines, and aborts if a handler invalidates them,
         // so set the new width later.
         let fit =
-            weak::handler(&view, |view, width| weak::before_frame(view, move |it| it.fit_column(width)));
-        scroller.hadjustment().connect_page_size_notify(move |it| fit(it.page_size() as i32));
+            weak::handler(&view, |view, width| weak::before_frame(view, move |view| view.fit_column(width)));
+        scroller.hadjustment().connect_page_size_notify(move |adjustment| fit(adjustment.page_size() as i32));
         follow_color_scheme(&buffer);
 
         let touched = Rc::new(Cell::new(false));
-        let notes = sender.command_sender().clone();
+        let events = sender.command_sender().clone();
         let touch = move || {
             if !touched.replace(true) {
-                let (touched, notes) = (Rc::clone(&touched), notes.clone());
+                let touched = Rc::clone(&touched);
+                let events = events.clone();
                 glib::timeout_add_local_once(CARET_WAIT, move || {
                     touched.set(false);
-                    let _ = notes.send(TextEvent::Changed);
+                    let _ = events.send(TextEvent::Changed);
                 });
             }
         };
+
         let input = BufferBinding::bind(&buffer, init.replica, init.handle, touch.clone());
         buffer.connect_cursor_position_notify(move |_| touch());
         let set_composing = weak::handler(&input, |input, is_composing| input.set_composing(is_composing));
         view.connect_preedit_changed(move |_, composed| set_composing(!composed.is_empty()));
         preferences::add_zoom_shortcuts(&view);
+
         let (find, replace) = find::create_search_bars(&view, &buffer, &input);
+
         let model = TextPage {
             tools: Tools::bind(&view, &input),
             spelling: SpellChecker::bind(&view, &input),
@@ -182,6 +188,7 @@ impl Component for TextPage {
         };
         clipboard::bind(&model.view, &model.tools);
         model.schedule_count(&sender);
+
         root.append(model.tools.widget());
         root.append(&find.bar);
         root.append(replace.widget());
@@ -236,6 +243,7 @@ impl Component for TextPage {
                 }
             }
         }
+
         self.report_undo_state(&sender);
         if self.input.take_duplicate_flag() {
             let message =
@@ -248,8 +256,8 @@ impl Component for TextPage {
         }
     }
 
-    fn update_cmd(&mut self, note: TextEvent, sender: ComponentSender<Self>, _root: &gtk::Box) {
-        match note {
+    fn update_cmd(&mut self, event: TextEvent, sender: ComponentSender<Self>, _root: &gtk::Box) {
+        match event {
             TextEvent::Changed if self.input.outgoing.is_session_closed() => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
@@ -264,7 +272,8 @@ impl Component for TextPage {
                 self.schedule_count(&sender);
             }
             TextEvent::Count => {
-                let (text, is_markdown) = (self.input.text(), self.tools.is_markdown());
+                let text = self.input.text();
+                let is_markdown = self.tools.is_markdown();
                 sender.spawn_oneshot_command(move || {
                     TextEvent::Counted(statistics::summary(&text, is_markdown))
                 });
@@ -286,11 +295,12 @@ impl TextPage {
     /// selected text. The place can also be the URL of a heading.
     fn restore_caret(&self, place: serde_json::Value) {
         let heading = place.as_str().and_then(|url| rustidocs_markdown::find_anchor(&self.source(), url));
-        let caret = serde_json::from_value(place).ok().and_then(|it| Some(self.input.locate(&it)?.1));
+        let caret = serde_json::from_value(place).ok().and_then(|caret| Some(self.input.locate(&caret)?.1));
         let Some(head) = caret.or(heading.map(|at| self.input.text().byte_to_scalar(at) as i32)) else {
             return;
         };
         self.buffer.place_cursor(&self.buffer.iter_at_offset(head));
+
         // Line heights are unknown until the view has its size and column width.
         self.view.add_tick_callback(|view, _| {
             if view.height() == 0 || view.left_margin() == 0 {
@@ -335,11 +345,12 @@ impl TextPage {
 
     fn schedule_count(&self, sender: &ComponentSender<Self>) {
         if !self.counting.replace(true) {
-            let (counting, notes) = (Rc::clone(&self.counting), sender.command_sender().clone());
+            let counting = Rc::clone(&self.counting);
+            let events = sender.command_sender().clone();
             let longer = Duration::from_millis(self.input.text().len_bytes() as u64 / SUMMARY_BYTES_PER_MS);
             glib::timeout_add_local_once(SUMMARY_WAIT + longer, move || {
                 counting.set(false);
-                let _ = notes.send(TextEvent::Count);
+                let _ = events.send(TextEvent::Count);
             });
         }
     }

@@ -91,14 +91,18 @@ impl Journal {
         let mut buffer = Vec::with_capacity(pending.bytes() + 1024);
         record::write_header(&self.header, &mut buffer)?;
         self.header_bytes = buffer.len() as u64;
-        pending.iter().for_each(|edit| record::write_edit(edit, &mut buffer));
-        let beside = self.path.with_extension("new");
-        let file = write_locked(&beside, &buffer, false)?;
+        for edit in pending.iter() {
+            record::write_edit(edit, &mut buffer);
+        }
+
+        let new_path = self.path.with_extension("new");
+        let file = write_locked(&new_path, &buffer, false)?;
         file.sync_data()?;
-        fs::rename(&beside, &self.path)?;
+        fs::rename(&new_path, &self.path)?;
         if let Some(folder) = self.path.parent() {
             fs::sync_dir(folder)?;
         }
+
         self.file = file;
         self.bytes = buffer.len() as u64;
         self.unsynced = false;

@@ -152,8 +152,14 @@ impl Driver {
         let mut room = Room::new(opening.kind, opening.client, random_client_id(), &context.person);
         let copy = context.folder.read_local_copy(&opening.document, opening.kind);
         let opened = context.folder.open(&opening.document, opening.kind.as_str(), &mut room.pending);
-        let opened = opened.inspect_err(|error| tracing::error!(%error, "failed to open the journal"));
-        let (journal, left) = opened.map(|(journal, left)| (Some(journal), left)).unwrap_or_default();
+        let (journal, left) = match opened {
+            Ok((journal, left)) => (Some(journal), left),
+            Err(error) => {
+                tracing::error!(%error, "failed to open the journal");
+                (None, Vec::new())
+            }
+        };
+
         room.restore(copy.as_deref(), &left);
         if let ServerAddress::Service(service) = &context.server
             && service.token.as_ref().is_some_and(|token| token.is_read_only())
@@ -161,6 +167,7 @@ impl Driver {
             room.set_access(Access { role: AccessRole::Read, ..Access::without_auth() });
         }
         room.kept = journal.is_some();
+
         let now = Instant::now();
         Driver {
             is_hidden: false,
@@ -208,10 +215,13 @@ impl Driver {
 
     async fn step(&mut self) -> ControlFlow<()> {
         if self.connection.is_none() && self.attempt.is_none() && Instant::now() >= self.attempt_at {
-            let (server, directory) = (self.context.server.clone(), Arc::clone(&self.context.directory));
+            let server = self.context.server.clone();
+            let directory = Arc::clone(&self.context.directory);
             self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone())));
         }
-        let (wake, has_message) = (self.wake_at(), self.has_message());
+
+        let wake = self.wake_at();
+        let has_message = self.has_message();
         tokio::select! {
             biased;
             command = self.commands.recv() => self.execute(command.unwrap_or(RoomCommand::Stop))?,
@@ -219,7 +229,7 @@ impl Driver {
             is_open = wait_for_capacity(&self.to_server), if has_message => {
                 if is_open { self.send_next() } else { self.to_server = None }
             }
-            made = or_pending(self.attempt.as_mut()) => self.on_connect_result(made),
+            result = or_pending(self.attempt.as_mut()) => self.on_connect_result(result),
             () = sleep_until(wake) => {}
         }
         self.on_timer();
@@ -311,11 +321,13 @@ impl Driver {
         // Offline edits depend on the current state, so after a crash they could not be applied to an
         // outdated local copy.
         self.copy_at = self.copy_at.map(|_| Instant::now());
+
         // A server that rejects edits still accepts new connections at first, so only a stable connection
         // counts as success.
         if self.link_since.take().is_some_and(|since| self.backoff.reset_if_stable(since.elapsed())) {
             self.refused = None;
         }
+
         let wait = if self.room.refused { REFUSED_WAIT } else { self.backoff.next_delay() };
         self.attempt_at = Instant::now() + wait;
         self.room.on_disconnect(self.now_ms());
@@ -330,9 +342,9 @@ impl Driver {
         }
     }
 
-    fn on_connect_result(&mut self, made: Result<DocumentConnection, ConnectionError>) {
+    fn on_connect_result(&mut self, result: Result<DocumentConnection, ConnectionError>) {
         self.attempt = None;
-        match made {
+        match result {
             Ok(connection) => {
                 self.opening.make = false;
                 self.room.on_connect(connection.access.clone());
@@ -453,17 +465,20 @@ impl Driver {
 
     fn notify_ui(&mut self) {
         self.discard_stale_copy();
-        let (foreign, peers) = (self.room.take_remote_updates(), self.room.presence.take_peers());
-        let (status, ready) = (self.room.status(self.now_ms()), self.room.ready);
+        let remote_updates = self.room.take_remote_updates();
+        let peers = self.room.presence.take_peers();
+        let status = self.room.status(self.now_ms());
+        let ready = self.room.ready;
         if self.is_hidden && !status.can_write() {
             self.warn_if_unsaved();
         }
         if self.opening.id == 0 {
             return;
         }
+
         let other_roots = self.room.other_roots.take(&self.room.document, self.now_ms());
         self.context.mailbox.post_document(self.opening.id, |events| {
-            events.updates.extend(foreign);
+            events.updates.extend(remote_updates);
             events.other_roots = other_roots.or(events.other_roots.take());
             events.ready |= ready;
             events.status = Some(status);
@@ -475,7 +490,9 @@ impl Driver {
         if self.room.pending.is_empty() || std::mem::replace(&mut self.has_warned, true) {
             return;
         }
-        let (document, mailbox) = (self.opening.document.clone(), &self.context.mailbox);
+
+        let document = self.opening.document.clone();
+        let mailbox = &self.context.mailbox;
         if self.opening.id == 0 {
             // These edits are from an earlier launch, so there is no page to return to.
             let message = tr!("Your changes to “{title}” couldn’t be saved.", title = document);
@@ -525,6 +542,7 @@ async fn try_connect(
             Err(error) => return Err(ConnectionError::Unreachable(error.to_string())),
         }
     }
+
     if make {
         match directory.find_or_create(&document, kind).await {
             Ok(found) if found != kind => return Err(ConnectionError::OtherKind(found)),
@@ -536,6 +554,7 @@ async fn try_connect(
             Err(DirectoryError::AccessDenied(why)) => return Err(ConnectionError::AccessDenied(why)),
         }
     }
+
     connection::connect(server, document, kind).await
 }
 

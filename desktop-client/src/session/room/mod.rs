@@ -119,6 +119,7 @@ impl Room {
             self.track_placeholders(copy);
             self.foreign.push(Bytes::copy_from_slice(copy));
         }
+
         for edit in left {
             if self.document.apply(&edit.update).is_ok() {
                 self.foreign.push(edit.update.clone());
@@ -146,11 +147,13 @@ impl Room {
         if self.pending.bytes() >= PENDING_BYTES_MAX {
             return Err(EditRejection::Full);
         }
+
         let mut edits = Vec::with_capacity(1);
         for piece in UpdateChunks::new(update, UpdateLimits::DOCUMENT, PENDING_MERGE_BYTES_MAX)? {
             self.document.apply(&piece)?;
             edits.push(self.pending.push(piece).clone());
         }
+
         self.saving.record_edit(now_ms);
         self.other_roots.mark_changed();
         Ok(edits)
@@ -265,7 +268,11 @@ impl Room {
         if let Some(answer) = connected.answers.pop_front() {
             return Some(RoomOutboundMessage::Answer(answer));
         }
-        let edit = self.pending.edits_after(connected.sent).next().filter(|_| may_write)?;
+
+        if !may_write {
+            return None;
+        }
+        let edit = self.pending.edits_after(connected.sent).next()?;
         connected.sent = edit.last;
         Some(RoomOutboundMessage::Update { number: edit.last, update: edit.update.clone() })
     }
@@ -316,7 +323,10 @@ impl Room {
 
     /// The full document state, for the local copy; `None` if it is incomplete or corrupt.
     pub fn state(&self) -> Option<Vec<u8>> {
-        (self.ready && !self.is_stale).then(|| self.document.snapshot().ok())?
+        if !self.ready || self.is_stale {
+            return None;
+        }
+        self.document.snapshot().ok()
     }
 
     fn track_placeholders(&mut self, update: &[u8]) {
@@ -349,6 +359,7 @@ impl Room {
             return;
         }
         let Some(connected) = &mut self.connected else { return };
+
         // The server's first request comes on connect, when the pending edits are already in flight. It sends
         // another if an update could not be applied.
         let is_first = !std::mem::replace(&mut connected.questioned, true);
@@ -360,9 +371,10 @@ impl Room {
         if !is_first && self.document.pending_updates().next().is_some() {
             return;
         }
+
         let Ok(answer) = self.document.encode_since(known) else { return };
-        if let Some(connected) =
-            self.connected.as_mut().filter(|connected| connected.answers.len() < ANSWERS_MAX)
+        if let Some(connected) = &mut self.connected
+            && connected.answers.len() < ANSWERS_MAX
         {
             connected.answers.push_back(answer.into());
         }

@@ -213,9 +213,12 @@ impl Binding {
         if self.defer_updates(updates) {
             return;
         }
-        let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().untouched);
+
+        let updates = updates.to_vec();
+        let is_untouched = self.replica.borrow().untouched;
         self.replica.borrow_mut().untouched = false;
         self.is_opening.set(is_untouched);
+
         let selected = self.anchor_selection().filter(|_| !is_untouched);
         let viewport = self.anchor_viewport().filter(|_| !is_untouched);
         self.run_job(
@@ -248,6 +251,7 @@ impl Binding {
         if Arc::ptr_eq(&self.values.replace(values.clone()), &values) {
             return self.request_formats();
         }
+
         self.clear_matches();
         self.load_cells(true);
         self.show_charts();
@@ -267,6 +271,7 @@ impl Binding {
         if self.editable.replace(editable) && !editable && self.parts.editor.is_editing() {
             self.show_message(tr(NO_PERMISSION));
         }
+
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
         self.update_formula_bar();

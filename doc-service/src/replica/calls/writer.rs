@@ -66,17 +66,17 @@ impl ApiWriter {
         let options = registry.service.options(&id).await?;
         let LoadedDocument { document, connection, memory, events } =
             load(&registry.service, &id, move |state| Scratch::load(options, state)).await?;
-        let (sent, saved, people, shown) = Default::default();
+
         let mut writer = ApiWriter {
             registry,
             id,
             connection,
             scratch: Some(document),
             memory,
-            sent,
-            saved,
-            people,
-            shown,
+            sent: 0,
+            saved: 0,
+            people: Collaborators::default(),
+            shown: BTreeMap::new(),
         };
         writer.receive(Ok(events)).await?;
         Ok(writer)
@@ -97,20 +97,23 @@ impl ApiWriter {
         let author = named_author(author);
         let name = author.name.clone().unwrap_or_default();
         let user = EditorUser { context, bounds: CommandLimits::Shared, ..EditorUser::writer(&name) };
+
         let service = self.registry.service.clone();
         let is_slow = matches!(
             write,
             WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | WriteOp::Restore(_)
         );
         let _permit = if is_slow { Some(service.exports.acquire(budget).await?) } else { None };
+
         let receipts = idempotency
             .as_ref()
-            .map(|it| Receipts::new(&service.client, &self.id, holder.as_deref(), &it.key));
-        let digest = idempotency.map(|it| it.digest).unwrap_or_default();
+            .map(|idempotency| Receipts::new(&service.client, &self.id, holder.as_deref(), &idempotency.key));
+        let digest = idempotency.map(|idempotency| idempotency.digest).unwrap_or_default();
         let known = match &receipts {
             Some(receipts) => receipts.get().await?,
             None => None,
         };
+
         let receipt = match known {
             Some(receipt) if receipt.digest != digest => {
                 let message = "this Idempotency-Key was already used for a different request";
@@ -138,8 +141,13 @@ impl ApiWriter {
         let is_conditional = if_match.is_some();
         let is_text = matches!(write, WriteOp::Text { .. });
         if is_conditional || write.needs_latest() {
-            self.catch_up().await.inspect_err(|_| self.scratch = None)?;
+            let caught_up = self.catch_up().await;
+            if caught_up.is_err() {
+                self.scratch = None;
+            }
+            caught_up?;
         }
+
         let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
         let service = self.registry.service.clone();
         let id = self.id.clone();
@@ -151,9 +159,11 @@ impl ApiWriter {
             }
             _ => None,
         };
+
         if is_conditional && !receipts::claim(&service.client, &id, before).await? {
             return Err(Problem::precondition_failed());
         }
+
         let reason = match write {
             WriteOp::Content(..) | WriteOp::Text { base: None, .. } => Some(HistoryReason::BeforeImport),
             WriteOp::Restore(_) | WriteOp::Revert(_) => Some(HistoryReason::BeforeRestore),
@@ -162,12 +172,12 @@ impl ApiWriter {
         let written = async {
             let edit = move |scratch: &mut Scratch| {
                 let (answer, mut pending) = scratch.write(user, write, base.as_deref())?;
-                Ok((
-                    Receipt { digest, revision: scratch.revision()?, answer, update: pending.update()? },
-                    pending.cursor,
-                ))
+                let revision = scratch.revision()?;
+                let update = pending.update()?;
+                Ok((Receipt { digest, revision, answer, update }, pending.cursor))
             };
             let (mut receipt, cursor) = self.with_scratch(edit).await?;
+
             if reason.is_some() && service.history.is_some() && receipt.revision != before {
                 let marker = Marker { version: reason, author: author.clone(), ..Marker::default() };
                 let position = versions::create_version(&service, &id, &marker).await?;
@@ -175,12 +185,14 @@ impl ApiWriter {
                     receipt.answer["undo"] = position.to_string().into();
                 }
             }
+
             if let Some(receipts) = receipts
                 && !receipts.begin(&receipt).await?
             {
                 let message = "another request with this Idempotency-Key is in progress: try again";
                 return Err(Problem::new(ErrorCode::InProgress, message));
             }
+
             self.show_presence(&author, cursor, SHOWN_FOR).await;
             let text = self.scratch.as_mut().and_then(Scratch::text).filter(|_| is_text);
             let text = text.map(|text| text.document.visible().to_string());
@@ -191,6 +203,7 @@ impl ApiWriter {
             Ok(receipt)
         };
         let written: Result<Receipt, Problem> = written.await;
+
         let is_unchanged = |scratch: &Scratch| scratch.document().pending_updates().next().is_none();
         if written.is_err()
             && (self.with_scratch(Scratch::revision).await != Ok(before)
@@ -198,9 +211,11 @@ impl ApiWriter {
         {
             self.scratch = None;
         }
-        let has_changed = written
-            .as_ref()
-            .map_or_else(|problem| problem.code == ErrorCode::Unconfirmed, |it| it.revision != before);
+
+        let has_changed = match &written {
+            Ok(receipt) => receipt.revision != before,
+            Err(problem) => problem.code == ErrorCode::Unconfirmed,
+        };
         if is_conditional && !has_changed {
             receipts::release(&service.client, &id, before).await;
         }
@@ -231,7 +246,10 @@ impl ApiWriter {
             Ok(_) => self.publish(receipt, author, receipts).await,
             Err(problem) => Err(problem),
         };
-        completed.inspect_err(|_| self.scratch = None)
+        if completed.is_err() {
+            self.scratch = None;
+        }
+        completed
     }
 
     /// Sends an edit to the room, and waits until it is saved.
@@ -251,6 +269,7 @@ impl ApiWriter {
             }
             Ok::<(), CloseReason>(())
         };
+
         let problem = match (timeout(ROOM_DEADLINE, saved).await, receipts) {
             (Ok(Ok(())), receipts) => {
                 if let Some(receipts) = receipts {
@@ -284,8 +303,8 @@ impl ApiWriter {
             let scratch = self.scratch.as_mut().ok_or_else(CloseReason::reloading)?;
             match event {
                 RoomEvent::Edit { update, .. } | RoomEvent::Missed(update) => {
-                    if scratch.receive(&update).map_err(|_| CloseReason::reloading())? != ApplyOutcome::Known
-                    {
+                    let outcome = scratch.receive(&update).map_err(|_| CloseReason::reloading())?;
+                    if outcome != ApplyOutcome::Known {
                         self.memory.grow(&update);
                     }
                 }
@@ -317,8 +336,8 @@ impl ApiWriter {
     /// Shows collaborators that an API client is working on the document. Returns whether it is rich text.
     pub(super) async fn visit(&mut self, author: Author) -> Result<bool, Problem> {
         self.show_presence(&named_author(author), None, VISIT).await;
-        self.with_scratch(|it| {
-            Ok(it.text().is_some_and(|it| it.is_rich(Format::Markdown, &Default::default())))
+        self.with_scratch(|scratch| {
+            Ok(scratch.text().is_some_and(|text| text.is_rich(Format::Markdown, &Default::default())))
         })
         .await
     }
@@ -335,7 +354,10 @@ impl ApiWriter {
 
     pub(super) async fn announce(&mut self) {
         let gone = self.shown.extract_if(.., |_, (_, until)| *until <= Instant::now());
-        gone.for_each(|(_, (client, _))| self.people.leave(client));
+        for (_, (client, _)) in gone {
+            self.people.leave(client);
+        }
+
         if let Some(update) = self.people.announcement(now_ms()) {
             self.connection.push(Outgoing::Request(RoomRequest::Presence(Bytes::from(update)))).await;
         }

@@ -77,6 +77,7 @@ impl Feed {
         if self.followers.len() + self.joining.len() >= FEED_FOLLOWERS_MAX {
             return Err(CloseReason::Full("subscribers to this document"));
         }
+
         let missed = base.and_then(|base| self.recent.after(base)).filter(|_| !self.current.is_volatile());
         match missed.or_else(|| Some(vec![self.content.clone()?])) {
             Some(events) => {
@@ -107,10 +108,13 @@ impl Feed {
 
     /// Sends the next event, or waits forever if there is none. Cancel safe.
     pub(crate) async fn advance(&mut self) -> Result<(), CloseReason> {
-        self.encoding = self.encoding.take().or_else(|| self.encode_next());
+        if self.encoding.is_none() {
+            self.encoding = self.encode_next();
+        }
         let Some(encoding) = &mut self.encoding else { return std::future::pending().await };
         let encoded = encoding.await.unwrap_or(Err(ExportError::Damaged));
         self.encoding = None;
+
         match encoded.map_err(|error| CloseReason::ClusterUnavailable(error.to_string()))? {
             EncodedEvent::Content(event) => {
                 self.joining.retain(|follower| follower.push(std::slice::from_ref(&event)));
@@ -139,7 +143,9 @@ impl Feed {
     }
 
     pub(crate) fn close(self, reason: &CloseReason) {
-        self.followers.iter().chain(&self.joining).for_each(|follower| follower.close(reason.clone()));
+        for follower in self.followers.iter().chain(&self.joining) {
+            follower.close(reason.clone());
+        }
     }
 
     fn encode_next(&mut self) -> Option<JoinHandle<Result<EncodedEvent, ExportError>>> {
@@ -150,27 +156,33 @@ impl Feed {
                 Ok(EncodedEvent::Content(event::encode(revision, None, current.content()?)))
             }));
         }
+
         if self.pending.front()?.since.elapsed() >= LAG_MAX {
-            (1..self.pending.len()).for_each(|_| self.merge_last_two());
+            for _ in 1..self.pending.len() {
+                self.merge_last_two();
+            }
         }
+
         let PendingChange { after, revision, author, delta, .. } = self.pending.pop_front()?;
         let after = Arc::new(after);
         self.revision = revision;
         let before = std::mem::replace(&mut self.current, after.clone());
         Some(task::spawn_blocking(move || {
-            Ok(EncodedEvent::Change(
-                after.diff_since(&before, delta)?.map(|payload| event::encode(revision, author, payload)),
-            ))
+            let payload = after.diff_since(&before, delta)?;
+            Ok(EncodedEvent::Change(payload.map(|payload| event::encode(revision, author, payload))))
         }))
     }
 
     fn merge_last_two(&mut self) {
-        if let Some((later, earlier)) = self.pending.pop_back().zip(self.pending.back_mut()) {
-            earlier.author.take_if(|author| Some(&*author) != later.author.as_ref());
-            earlier.after = later.after;
-            earlier.revision = later.revision;
-            earlier.delta = None;
+        let Some(later) = self.pending.pop_back() else { return };
+        let Some(earlier) = self.pending.back_mut() else { return };
+
+        if earlier.author != later.author {
+            earlier.author = None;
         }
+        earlier.after = later.after;
+        earlier.revision = later.revision;
+        earlier.delta = None;
     }
 }
 

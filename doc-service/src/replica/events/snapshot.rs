@@ -28,7 +28,8 @@ pub(crate) enum Snapshot {
 impl Snapshot {
     /// Returns true if the values can change without a new revision.
     pub(super) fn is_volatile(&self) -> bool {
-        matches!(self, Snapshot::Workbook(state) if mentions_function(&state.workbook, &["NOW", "TODAY", "RAND"]))
+        let Snapshot::Workbook(state) = self else { return false };
+        mentions_function(&state.workbook, &["NOW", "TODAY", "RAND"])
     }
 
     pub(super) fn content(&self) -> Result<EventPayload, ExportError> {
@@ -38,7 +39,8 @@ impl Snapshot {
                 EventPayload::Content { text: Some(text.to_string()), data, sheets: None, cells: None }
             }
             Snapshot::Workbook(state) => {
-                let (values, sheets) = (state.values()?, state.workbook.sheets().iter());
+                let values = state.values()?;
+                let sheets = state.workbook.sheets().iter();
                 let names = sheets.clone().map(|sheet| sheet.name().to_owned());
                 let cells = names.clone().zip(sheets.map(|sheet| Cells(values.json_cells(sheet))));
                 EventPayload::Content {
@@ -60,28 +62,32 @@ impl Snapshot {
     ) -> Result<Option<EventPayload>, ExportError> {
         let identity = |sheet: &Sheet| (sheet.id().clone(), sheet.name().to_owned());
         let tabs = |state: &WorkbookState| state.workbook.sheets().iter().map(identity).collect::<Vec<_>>();
+
         match (earlier, self) {
             (Snapshot::Text { text: old, data: old_data }, Snapshot::Text { text, data }) => {
                 let exact = exact.filter(|_| old_data.is_none() && data.is_none());
                 let delta = exact.unwrap_or_else(|| delta::diff(old, &text.to_string()));
-                let (mut patch, empty) = (Vec::new(), json!({}));
+
+                let empty = json!({});
+                let mut patch = Vec::new();
                 diff_json("", old_data.as_ref().or(Some(&empty)), data.as_ref().or(Some(&empty)), &mut patch);
                 let patch = (!patch.is_empty()).then_some(patch);
+
                 let has_changed = !delta.is_empty() || patch.is_some();
                 Ok(has_changed.then_some(EventPayload::Change { delta: Some(delta), patch, cells: None }))
             }
             (Snapshot::Workbook(old), Snapshot::Workbook(new)) if tabs(old) == tabs(new) => {
-                let (old_values, values) = (old.values()?, new.values()?);
+                let old_values = old.values()?;
+                let values = new.values()?;
                 let changes =
                     new.workbook.sheets().iter().zip(old.workbook.sheets()).map(|(sheet, before)| {
                         (sheet.name().to_owned(), Cells(values.json_changes(sheet, (&old_values, before))))
                     });
                 let cells: BTreeMap<_, _> = changes.filter(|(_, cells)| !cells.0.is_empty()).collect();
-                Ok((!cells.is_empty()).then_some(EventPayload::Change {
-                    delta: None,
-                    patch: None,
-                    cells: Some(cells),
-                }))
+                if cells.is_empty() {
+                    return Ok(None);
+                }
+                Ok(Some(EventPayload::Change { delta: None, patch: None, cells: Some(cells) }))
             }
             _ => self.content().map(Some),
         }

@@ -40,6 +40,7 @@ impl Binding {
         if is_edit && !self.editable.get() {
             return;
         }
+
         let is_restoring = matches!(operation, Operation::Gesture(Gesture::RestoreFilter(_)));
         let has_formula = operation.formula().is_some();
         let places = match operation {
@@ -51,6 +52,7 @@ impl Binding {
         let selection = self.selection();
         // Edits that are being merged in the background are not on screen yet.
         let seen = self.seen.borrow().clone().filter(|_| self.is_busy());
+
         let run = move |binding: &Rc<Binding>| {
             let mut user = EditorUser { seen, ..binding.user() };
             let values = binding.latest_values();
@@ -71,7 +73,7 @@ impl Binding {
                         }
                         // The table may have been deleted since the last session.
                         Err(_) if is_restoring => {}
-                        Err(refusal) => binding.show_rejection(&refusal),
+                        Err(rejection) => binding.show_rejection(&rejection),
                     }
                 },
             );
@@ -101,6 +103,7 @@ impl Binding {
         if !self.is_order_unchanged(&places) {
             return Err(EditError::Moved.into());
         }
+
         let mut user = EditorUser { seen, ..self.user() };
         let values = self.latest_values();
         let mut replica = self.replica.borrow_mut();
@@ -117,7 +120,10 @@ impl Binding {
         if moves_cells {
             self.publish_selection();
         }
-        if let Some(sheet) = new_sheet.filter(|_| !self.parts.editor.is_editing()) {
+
+        if let Some(sheet) = new_sheet
+            && !self.parts.editor.is_editing()
+        {
             self.switch_to_sheet(sheet, None);
         }
         if let Some(copied) = copied {
@@ -130,6 +136,7 @@ impl Binding {
             self.show_charts();
         }
         self.show_cut_outline();
+
         for notice in notices {
             let can_undo = matches!(notice, CommandNotice::Extended(_) | CommandNotice::Removed(1..));
             match notice_message(notice) {
@@ -145,28 +152,33 @@ impl Binding {
     fn offer_undo(self: &Rc<Self>, message: &str) {
         let overlay = self.parts.grid.ancestor(adw::ToastOverlay::static_type());
         let Some(overlay) = overlay.and_downcast::<adw::ToastOverlay>() else { return };
+
         let toast = crate::ui::toast(message);
         let binding = Rc::downgrade(self);
         toast.set_button_label(Some(tr("Undo")));
         toast.connect_button_clicked(move |_| {
-            if let Some(binding) = binding.upgrade().filter(|it| it.parts.grid.is_mapped()) {
+            if let Some(binding) = binding.upgrade().filter(|binding| binding.parts.grid.is_mapped()) {
                 binding.undo_toast.set(None);
                 binding.undo();
                 binding.focus_editor_or_grid();
             }
         });
+
         // Otherwise, the new toast would wait for the previous one.
-        self.undo_toast.upgrade().inspect(|previous| previous.dismiss());
+        if let Some(previous) = self.undo_toast.upgrade() {
+            previous.dismiss();
+        }
         self.undo_toast.set(Some(&toast));
         overlay.add_toast(toast);
     }
 
     /// Shows the user why a command was rejected.
-    pub(crate) fn show_rejection(&self, refusal: &CommandRejection) {
-        (self.report)(match refusal {
+    pub(crate) fn show_rejection(&self, rejection: &CommandRejection) {
+        let event = match rejection {
             CommandRejection::Edit(EditError::Broken(_)) => BindingEvent::Failed,
             other => BindingEvent::Message(rejection_message(other)),
-        });
+        };
+        (self.report)(event);
     }
 
     /// Returns the local user's details in the form that the editor expects.
@@ -189,7 +201,10 @@ impl Binding {
             return;
         }
         // The button would now undo this edit instead.
-        self.undo_toast.upgrade().inspect(|toast| toast.set_button_label(None));
+        if let Some(toast) = self.undo_toast.upgrade() {
+            toast.set_button_label(None);
+        }
+
         self.replica.borrow_mut().untouched = false;
         for update in edit.updates {
             self.outgoing.push(update.into());

@@ -33,7 +33,9 @@ impl Binding {
         }
         // Clicking the active cell takes focus from the formula bar, whose text must not be lost.
         self.end_typing();
-        self.parts.grid.select(Selection::cell(self.parts.grid.read(|model| model.selection.active)));
+        let active = self.parts.grid.read(|model| model.selection.active);
+        self.parts.grid.select(Selection::cell(active));
+
         if typed.is_some() {
             self.offered.take();
         } else if !self.parts.bar.content().is_editable() {
@@ -129,6 +131,7 @@ impl Binding {
             self.update_formula_bar();
             return true;
         };
+
         // Pending edits are not reflected in `before`.
         let is_new = is_changed && (typed != before || self.is_busy());
         if is_new && !self.editable.get() {
@@ -141,6 +144,7 @@ impl Binding {
             self.defer_commit(typed);
             return true;
         }
+
         if is_new {
             let seen = self.seen.borrow().clone();
             let edited = match typed.len() {
@@ -154,9 +158,9 @@ impl Binding {
                     self.end_edit();
                     self.show_outcome(outcome);
                 }
-                Err(refusal) => {
-                    self.parts.bar.set_error(Some(&rejection_message(&refusal)));
-                    self.show_rejection(&refusal);
+                Err(rejection) => {
+                    self.parts.bar.set_error(Some(&rejection_message(&rejection)));
+                    self.show_rejection(&rejection);
                     return false;
                 }
             }
@@ -174,6 +178,7 @@ impl Binding {
             if typed.trim_start().starts_with('=') { self.full_order_snapshot() } else { OrderSnapshot::ANY };
         let seen = self.seen.borrow().clone();
         self.end_edit();
+
         self.when_idle(OrderSnapshot::ANY, move |binding| {
             let at = binding.replica.borrow().workbook().sheet(&sheet).map(|sheet| {
                 CellRef::Indices(
@@ -186,14 +191,14 @@ impl Binding {
                 Some(_) if !binding.is_order_unchanged(&places) => {
                     Err(rejection_message(&EditError::Moved.into()))
                 }
-                Some(at) => binding
-                    .run_with_seen_token(&sheet, Operation::Type { cell: at, text: typed.clone() }, seen)
-                    .inspect_err(|error| {
-                        if let CommandRejection::Edit(EditError::Broken(_)) = error {
-                            (binding.report)(BindingEvent::Failed);
-                        }
-                    })
-                    .map_err(|error| rejection_message(&error)),
+                Some(at) => {
+                    let operation = Operation::Type { cell: at, text: typed.clone() };
+                    let result = binding.run_with_seen_token(&sheet, operation, seen);
+                    if let Err(CommandRejection::Edit(EditError::Broken(_))) = &result {
+                        (binding.report)(BindingEvent::Failed);
+                    }
+                    result.map_err(|error| rejection_message(&error))
+                }
             };
             match edited {
                 Ok(outcome) => binding.show_outcome(outcome),
@@ -222,6 +227,7 @@ impl Binding {
         if self.parts.editor.is_editing() {
             return self.show_formula();
         }
+
         if let Some(document) = self.replica.borrow_mut().document() {
             self.seen.replace(Some(document.seen_token()));
         }
@@ -231,6 +237,7 @@ impl Binding {
                 Some((key, workbook.input_text(sheet, key)))
             })
             .flatten();
+
         self.parts.bar.set_error(None);
         let text = target.as_ref().map_or("", |(_, text)| text);
         if self.parts.text.text() != text {

@@ -34,6 +34,7 @@ impl SheetSession {
         if self.clients.get(&from).is_some_and(|client| client.user.can_write()) {
             self.check_capacity(&command.operation)?;
         }
+
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
         // The web client shows the typed text until it receives a cell update, so send one even if nothing
         // changed.
@@ -43,6 +44,7 @@ impl SheetSession {
         {
             client.invalidate_cell(at);
         }
+
         let is_restoring = matches!(command.operation, Operation::Gesture(Gesture::RestoreFilter(_)));
         let outcome =
             match rustidocs_editor::apply(&mut self.document, &self.values, &mut client.user, command) {
@@ -51,6 +53,7 @@ impl SheetSession {
                 Err(_) if is_restoring => return Ok(()),
                 outcome => outcome?,
             };
+
         let CommandOutcome { edit, selection, notices, copied, pages, is_filtered_anew, .. } = outcome;
         if let Some(selection) = selection {
             client.stale.select = Some([pair(selection.active), pair(selection.extent)]);
@@ -67,6 +70,7 @@ impl SheetSession {
             client.stale.tables.own_filters = Some(client.user.saved_filters(self.document.workbook()));
             client.stale.invalidate_all();
         }
+
         for notice in notices {
             let (n, code, message) = match notice {
                 CommandNotice::Replaced { cells, hidden } => {
@@ -83,6 +87,7 @@ impl SheetSession {
             };
             client.notify(NoticeView { n, code, message });
         }
+
         let mut author = client.author.clone();
         author.name.get_or_insert_with(|| client.user.name.clone());
         self.publish(edit, &author);
@@ -107,6 +112,7 @@ impl SheetSession {
             }
             _ => COMMAND_BYTES_MAX,
         };
+
         if self.bytes + bytes > DOCUMENT_BYTES_MAX {
             // Undone or overwritten edits only count toward the size until the document is re-encoded.
             self.bytes = self.encode_missing_edits(&StateVector::new()).ok_or(RequestError::Full)?.len();

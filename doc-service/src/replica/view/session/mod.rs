@@ -153,6 +153,7 @@ impl SheetSession {
         let Some(first) = self.document.workbook().first_visible_sheet() else {
             return Err(CloseReason::Damaged("the document has no sheets".into()));
         };
+
         self.joined += 1;
         let id = SheetClientId(self.joined);
         let person = Collaborator::new("", None);
@@ -162,16 +163,18 @@ impl SheetSession {
             bounds: CommandLimits::Shared,
             ..EditorUser::writer(&person.name)
         };
+
         let awareness_id = self.people.join(person);
-        self.clients
-            .insert(id, SheetClient::new(view_outbox, user, author, awareness_id, first.id().clone()));
+        let client = SheetClient::new(view_outbox, user, author, awareness_id, first.id().clone());
+        self.clients.insert(id, client);
         Ok(id)
     }
 
     /// Changes a web client's permissions.
     pub fn set_permissions(&mut self, id: SheetClientId, permissions: Permissions) {
         if let Some(client) = self.clients.get_mut(&id) {
-            (client.user.role, client.stale.conflicts) = (role(permissions), true);
+            client.user.role = role(permissions);
+            client.stale.conflicts = true;
             if !permissions.write {
                 client.user.clipboard = None;
             }
@@ -207,7 +210,9 @@ impl SheetSession {
 
     /// Disconnects all web clients.
     pub fn close_all(&self, reason: &CloseReason) {
-        self.clients.values().for_each(|client| client.view_outbox.close(reason.clone()));
+        for client in self.clients.values() {
+            client.view_outbox.close(reason.clone());
+        }
     }
 
     /// Takes the new edits, in order.
@@ -228,13 +233,16 @@ impl SheetSession {
     /// Records that all edits up to this number are saved.
     pub fn mark_saved_through(&mut self, edits: u64) {
         self.saved = self.saved.max(edits);
-        self.clients.values_mut().for_each(|client| client.mark_saved_through(edits));
+        for client in self.clients.values_mut() {
+            client.mark_saved_through(edits);
+        }
     }
 
     /// Starts a new tick, which resets the budget for summarizing large selections.
     pub fn tick(&mut self, now: Instant) {
         self.summaries.tick();
         self.calculated_at(now);
+
         let status = self.evaluator.as_ref().map(EvaluatorClient::status).unwrap_or_default();
         self.calculating_since =
             (status == CalcStatus::Running).then(|| self.calculating_since.unwrap_or(now));
@@ -249,13 +257,15 @@ impl SheetSession {
         if now - self.calculated_at(now) < CLOCK_AGE_MAX {
             return false;
         }
+
         self.calculated = None;
         let workbook = self.document.workbook();
-        self.evaluator
-            .as_mut()
-            .filter(|_| mentions_function(workbook, &["NOW", "TODAY"]))
-            .map(|it| it.load(workbook))
-            .is_some()
+        let Some(evaluator) = &mut self.evaluator else { return false };
+        if !mentions_function(workbook, &["NOW", "TODAY"]) {
+            return false;
+        }
+        evaluator.load(workbook);
+        true
     }
 
     fn calculated_at(&mut self, now: Instant) -> Instant {
@@ -285,19 +295,18 @@ impl SheetSession {
         if Arc::ptr_eq(&before, &self.values) {
             return;
         }
+
         self.invalidate_charts();
         let shown: BTreeSet<SheetId> = self.clients.values().map(|client| client.sheet.clone()).collect();
         self.used.retain(|sheet, _| shown.contains(sheet));
         for sheet in shown {
             let changed = self.values.changed_since(&before, &sheet);
             self.invalidate_cells(&sheet, &changed);
-            if self
-                .document
-                .workbook()
-                .sheet(&sheet)
-                .is_some_and(|sheet| self.values.needs_restyle(&before, sheet))
-            {
-                self.clients_on_sheet(&sheet).for_each(|client| client.stale.view = true);
+            let workbook = self.document.workbook();
+            if workbook.sheet(&sheet).is_some_and(|sheet| self.values.needs_restyle(&before, sheet)) {
+                for client in self.clients_on_sheet(&sheet) {
+                    client.stale.view = true;
+                }
             }
         }
     }
@@ -322,6 +331,7 @@ impl SheetSession {
         if request.needs_values() {
             self.on_computed();
         }
+
         let outcome = match request {
             BrowserRequest::View(request) => self.query(from, layout_id, request).map_err(RequestError::from),
             BrowserRequest::Command(command) => self.command(from, n, layout_id, command),
@@ -356,6 +366,7 @@ impl SheetSession {
             self.layouts.invalidate();
         }
         self.invalidate_charts();
+
         for change in changes {
             match change {
                 WorkbookChange::Sheets | WorkbookChange::Names => {
@@ -365,19 +376,27 @@ impl SheetSession {
                         client.stale.tabs = true;
                     }
                 }
-                WorkbookChange::Notes => self.clients.values_mut().for_each(|client| {
-                    (client.stale.cell_notes, client.stale.content) = (true, true);
-                }),
+                WorkbookChange::Notes => {
+                    for client in self.clients.values_mut() {
+                        client.stale.cell_notes = true;
+                        client.stale.content = true;
+                    }
+                }
                 WorkbookChange::Conflicts => {
-                    self.clients.values_mut().for_each(|client| client.stale.conflicts = true)
+                    for client in self.clients.values_mut() {
+                        client.stale.conflicts = true;
+                    }
                 }
                 WorkbookChange::Dimension(sheet) => {
                     self.used.remove(sheet);
-                    self.clients_on_sheet(sheet).for_each(|client| client.stale.invalidate_all());
+                    for client in self.clients_on_sheet(sheet) {
+                        client.stale.invalidate_all();
+                    }
                     // References in names and in other sheets' formulas may have changed.
                     let has_names = self.document.workbook().stored_names().next().is_some();
                     for SheetClient { stale, .. } in self.clients.values_mut() {
-                        (stale.view, stale.content) = (true, true);
+                        stale.view = true;
+                        stale.content = true;
                         stale.tabs |= has_names;
                     }
                 }
@@ -385,10 +404,14 @@ impl SheetSession {
                     self.invalidate_cells(sheet, keys)
                 }
                 WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) => {
-                    self.clients_on_sheet(sheet).for_each(|client| client.stale.invalidate_styles());
+                    for client in self.clients_on_sheet(sheet) {
+                        client.stale.invalidate_styles();
+                    }
                 }
                 WorkbookChange::Charts(id) => {
-                    self.clients_on_sheet(id).for_each(|client| client.stale.charts = true)
+                    for client in self.clients_on_sheet(id) {
+                        client.stale.charts = true;
+                    }
                 }
             }
         }
@@ -412,6 +435,7 @@ impl SheetSession {
         let places = keys.iter().filter_map(|key| sheet.position(*key));
         let places: Vec<Position> = places.map(|(row, col)| Position { row, col }).collect();
         let are_drawn = charts::depends_on_cells(sheet, &places);
+
         let mut grown = false;
         if let Some(used) = self.used.get_mut(id) {
             let before = *used;
@@ -420,6 +444,7 @@ impl SheetSession {
             }
             grown = *used != before;
         }
+
         for client in self.clients.values_mut() {
             let is_active =
                 |selected: &SelectedCells| selected.sheet == *id && keys.contains(&selected.active);
@@ -431,6 +456,7 @@ impl SheetSession {
                 client.stale.summary |=
                     range.cell_count() > 1 && places.any(|at| range.contains((at.row, at.col)));
             }
+
             if client.sheet != *id {
                 continue;
             }
@@ -439,7 +465,9 @@ impl SheetSession {
             if places.len() > SHEET_VIEW_CELLS_MAX {
                 client.stale.view = true;
             } else {
-                places.iter().for_each(|at| client.invalidate_cell(*at));
+                for at in &places {
+                    client.invalidate_cell(*at);
+                }
             }
         }
     }
@@ -447,7 +475,9 @@ impl SheetSession {
     /// Sends the collaborator list to web clients if it has changed and the minimum interval has elapsed.
     pub fn refresh_collaborators(&mut self, now_ms: u64) {
         if self.people.refresh_list(now_ms) {
-            self.clients.values_mut().for_each(|client| client.stale.people = true);
+            for client in self.clients.values_mut() {
+                client.stale.people = true;
+            }
         }
     }
 

@@ -82,6 +82,7 @@ impl ShardPublisher {
                 }
                 state.segments.close()
             };
+
             let edits = self.closed_segment_edits().await;
             // Once all clients are dropped, no one is waiting for edits to be saved.
             let Some(publishers) = publishers.upgrade() else { return };
@@ -93,6 +94,7 @@ impl ShardPublisher {
                 );
                 task::spawn(republish(Arc::downgrade(&publishers), lost));
             }
+
             drop(publishers);
             sleep_until(started + Duration::from_millis(BARRIER_INTERVAL_MS)).await;
         }
@@ -119,23 +121,27 @@ impl ShardPublisher {
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
+
         // Version markers are empty updates.
         let changes = edits.iter().filter(|(_, edit)| edit.update[..] != [0, 0]);
         let ids: BTreeSet<_> = changes.map(|(_, edit)| edit.document.clone()).collect();
         #[cfg(feature = "sim")]
         let ids = if crate::sim::trigger_bug("change-not-recorded") { BTreeSet::new() } else { ids };
-        let (core, lane) = (&publishers.core, Segments::lane(segment));
+
+        let core = &publishers.core;
+        let lane = Segments::lane(segment);
         let record = changed::add_on(core, &self.primary, &ids);
         let saved = wait_for_durability(core, &self.primary, lane, connection, record).await;
         if saved == Ok(false) {
             task::spawn(changed::add_anywhere(Arc::clone(core), ids));
         }
-        let covered = |of: u64| of == connection && saved.is_ok();
+
+        let covered = |sent_on: u64| sent_on == connection && saved.is_ok();
         if let Err(why) = &saved {
             tracing::debug!(primary = %self.primary, why, "write barrier failed");
         }
-        publishers.record_saved(edits.iter().filter(|(of, _)| covered(*of)).count());
-        edits.into_iter().filter(|(of, _)| !covered(*of)).map(|(_, edit)| edit).collect()
+        publishers.record_saved(edits.iter().filter(|(sent_on, _)| covered(*sent_on)).count());
+        edits.into_iter().filter(|(sent_on, _)| !covered(*sent_on)).map(|(_, edit)| edit).collect()
     }
 }
 
@@ -152,6 +158,7 @@ pub(super) async fn wait_for_durability(
     loop {
         let capabilities = core.capabilities.get(core, primary).await.map_err(describe)?;
         core.capabilities.check(core).await.map_err(describe)?;
+
         let replicas = i64::from(has_replica(core, primary).await? && !capabilities.waits_for_in_sync_set());
         let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
         let disk = i64::from(capabilities.can_wait_for_fsync());
@@ -160,6 +167,7 @@ pub(super) async fn wait_for_durability(
         } else {
             Command::new("WAIT").int(replicas).int(wait_ms)
         };
+
         // Check the eviction policy on every barrier, because it can change at any time and takes effect
         // immediately.
         let commands =
@@ -169,6 +177,7 @@ pub(super) async fn wait_for_durability(
         request.only_on = Some(connection);
         let deadline = Instant::now() + request.timeout;
         let reply = core.nodes.link(primary, lane).send(request, deadline).await;
+
         let values = reply.map_err(|failure| failure.message())?.values;
         let [written @ .., answer, memory] = &values[..] else {
             return Err("received too few replies".to_owned());
@@ -177,6 +186,7 @@ pub(super) async fn wait_for_durability(
             core.capabilities.refresh(core, primary).await.map_err(describe)?;
             return Err("the node may evict keys".to_owned());
         }
+
         let reached = match answer {
             Value::Error(error) => {
                 core.capabilities.invalidate(primary);
@@ -241,12 +251,19 @@ async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
         loop {
             // All handles to the document were dropped, so no one is waiting for the edit to be saved.
             let abandoned = edit.unsaved.strong_count() == 0;
-            let (false, Some(publishers)) = (abandoned, publishers.upgrade()) else { return };
+            if abandoned {
+                return;
+            }
+            let Some(publishers) = publishers.upgrade() else { return };
+
             let deadline = Instant::now() + publishers.core.config.call_deadline;
-            let Err((error, back)) = publishers.deliver(edit, deadline).await else { break };
-            tracing::warn!(document = %back.document, %error, "failed to republish an unsaved edit; will retry");
+            let Err((error, returned)) = publishers.deliver(edit, deadline).await else { break };
+            tracing::warn!(
+                document = %returned.document, %error,
+                "failed to republish an unsaved edit; will retry"
+            );
             sleep(publishers.core.config.backoff_max).await;
-            edit = back;
+            edit = returned;
         }
     }
 }

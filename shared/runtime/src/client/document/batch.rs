@@ -86,17 +86,20 @@ impl ShardPublisher {
             Some(due) if due >= Instant::now() + TIMER_RESOLUTION => sleep_until(due).await,
             _ => after_ready_tasks().await,
         }
+
         // On a primary that evicts keys, any write could evict another document.
         let is_safe = core.capabilities.check(core).await.is_ok();
         *sent_at = Some(Instant::now());
         let mut entries = std::mem::take(&mut *self.batch.entries.lock());
         entries.retain(|entry| !entry.is_canceled());
+
         let (lane, in_flight) = self.begin_edit();
         let mut reply = None;
         if is_safe && !entries.is_empty() {
             let request = encode(&entries, core.config.reply_deadline);
             reply = core.nodes.link(&self.primary, lane).send_in_turn(request, deadline, sent_at).await.ok();
         }
+
         let (connection, values) = reply.map(|reply| (reply.connection, reply.values)).unwrap_or_default();
         let mut values = values.iter();
         for entry in entries {
@@ -109,9 +112,11 @@ impl ShardPublisher {
                     }
                     #[cfg(feature = "sim")]
                     _ if crate::sim::trigger_bug("failed-batch-not-retried") => {
-                        _ = caller.send(Ok(LogId::START))
+                        let _ = caller.send(Ok(LogId::START));
                     }
-                    _ => _ = caller.send(Err(Box::new(edit))),
+                    _ => {
+                        let _ = caller.send(Err(Box::new(edit)));
+                    }
                 },
                 BatchEntry::Command(_, caller) => {
                     if last.is_some_and(|value| value.as_error().is_none()) {

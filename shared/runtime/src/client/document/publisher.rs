@@ -54,8 +54,13 @@ impl LaneSelector for Publishers {
 impl Publishers {
     pub(crate) fn new(core: Arc<Core>) -> Publishers {
         let room = Arc::new(Semaphore::new(UNSAVED_BYTES_MAX));
-        let (shards, not_saved, open_documents) = Default::default();
-        Publishers { core, shards, not_saved, room, open_documents }
+        Publishers {
+            core,
+            shards: Mutex::default(),
+            not_saved: AtomicUsize::new(0),
+            room,
+            open_documents: OpenDocuments::default(),
+        }
     }
 
     fn shard(&self, node: &Address) -> Arc<ShardPublisher> {
@@ -73,7 +78,8 @@ impl Publishers {
         document: &DocumentId,
         command: &Command,
     ) -> bool {
-        let (Some(shard), (reply, result)) = (self.owner(document), oneshot::channel()) else { return false };
+        let Some(shard) = self.owner(document) else { return false };
+        let (reply, result) = oneshot::channel();
         shard.add_to_batch(BatchEntry::Command(command.to_request(), reply), self);
         result.await.is_ok()
     }
@@ -91,6 +97,7 @@ impl Publishers {
             let bytes_max = MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES;
             return Err(ClientError::TooLong { what: "an edit", bytes: update.len(), bytes_max });
         }
+
         self.not_saved.fetch_add(1, Ordering::Relaxed);
         // Dropping the edit releases its number, even if this call fails or is canceled.
         let mut edit = UnsavedEdit {
@@ -101,6 +108,7 @@ impl Publishers {
             number: unsaved.begin(),
             _room: None,
         };
+
         let deadline = Instant::now() + self.core.config.call_deadline;
         let share = u32::try_from(edit.update.len().max(1)).unwrap_or(u32::MAX);
         // The rare paths are boxed, because every edit in flight has a copy of this future.
@@ -112,6 +120,7 @@ impl Publishers {
             return Err(ClientError::Deadline("too many unsaved edits".to_owned()));
         };
         edit._room = Some(room);
+
         if let Some(shard) = self.owner(document) {
             let (reply, result) = oneshot::channel();
             shard.add_to_batch(BatchEntry::Edit(edit, reply), self);
@@ -134,6 +143,7 @@ impl Publishers {
         if let Err(error) = self.core.capabilities.check(&self.core).await {
             return Err((error, edit));
         }
+
         let mut bytes = BytesMut::new();
         write_edit(&mut bytes, &edit);
         let payload =
@@ -166,9 +176,11 @@ impl Client {
 
 /// Encodes an edit's transaction. It is idempotent, since a duplicate log entry has no effect.
 pub(super) fn write_edit(out: &mut BytesMut, UnsavedEdit { document, update, author, .. }: &UnsavedEdit) {
-    let (log, channel) = (document.log_key(), document.channel());
+    let log = document.log_key();
+    let channel = document.channel();
     let add: [&[u8]; 7] =
         [b"XADD", log.as_bytes(), b"*", UPDATE_FIELD.as_bytes(), update, AUTHOR_FIELD.as_bytes(), author];
+
     write::request(out, &["MULTI"]);
     write::request(out, if author.is_empty() { &add[..5] } else { &add[..] });
     write::request(out, &[b"SPUBLISH", channel.as_bytes(), &encode_with_author(update, author)]);
