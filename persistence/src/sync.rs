@@ -219,8 +219,8 @@ impl Syncer {
         if self.threads.is_none() {
             let started = SyncThreads::start();
             // Without threads, sync the files sequentially.
-            let reported = started.inspect_err(|error| tracing::warn!(%error, "cannot start fsync threads"));
-            self.threads = reported.ok();
+            let started = started.inspect_err(|error| tracing::warn!(%error, "cannot start fsync threads"));
+            self.threads = started.ok();
         }
         match &self.threads {
             Some(threads) => threads.sync(logs.iter().cloned()),

@@ -158,11 +158,11 @@ impl OwnedRequest {
     }
 
     /// Creates a request from these arguments.
-    pub fn from_argv<'w>(arg_ranges: impl ExactSizeIterator<Item = &'w [u8]>) -> OwnedRequest {
+    pub fn from_argv<'w>(argv: impl ExactSizeIterator<Item = &'w [u8]>) -> OwnedRequest {
         let mut bytes = Vec::new();
-        let mut ranges = Vec::with_capacity(arg_ranges.len());
-        shared::resp::write::array(&mut bytes, arg_ranges.len());
-        for word in arg_ranges {
+        let mut ranges = Vec::with_capacity(argv.len());
+        shared::resp::write::array(&mut bytes, argv.len());
+        for word in argv {
             shared::resp::write::bulk(&mut bytes, word);
             let end = bytes.len() - 2;
             ranges.push(end - word.len()..end);

@@ -39,8 +39,8 @@ impl Transaction<'_> {
 /// Sends the messages passed to [`Transaction::publish_on_commit`].
 #[cold]
 pub(super) fn publish_deferred(node: &Node, effects: &PendingEffects) {
-    let mut argv = effects.broadcast.iter();
-    while let (Some((_, channel)), Some((_, message))) = (argv.next(), argv.next()) {
+    let mut parts = effects.broadcast.iter();
+    while let (Some((_, channel)), Some((_, message))) = (parts.next(), parts.next()) {
         if let Some(bus) = &node.bus
             && let Err(error) = bus.publish(channel, message)
         {

@@ -98,8 +98,8 @@ impl fmt::Display for Classes {
         if all {
             f.write_char('A')?;
         }
-        let reported = LETTERS.iter().filter(|(_, bits)| self.0 & bits != 0 && !(all && ALL & bits != 0));
-        reported.into_iter().try_for_each(|(letter, _)| f.write_char(*letter))
+        let enabled = LETTERS.iter().filter(|(_, bits)| self.0 & bits != 0 && !(all && ALL & bits != 0));
+        enabled.into_iter().try_for_each(|(letter, _)| f.write_char(*letter))
     }
 }
 

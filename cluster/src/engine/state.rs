@@ -57,18 +57,18 @@ impl Engine {
         // A node that has sent nothing since startup may be down.
         let is_in_contact =
             |m: &&Member| m.id == my_id || (m.is_reachable() && m.contact.pong_received.is_some());
-        let is_received = self.topology.members().filter(|m| m.is_voter()).filter(is_in_contact).count()
+        let reaches_majority = self.topology.members().filter(|m| m.is_voter()).filter(is_in_contact).count()
             >= self.topology.majority();
-        if is_received {
+        if reaches_majority {
             self.state.had_majority = true;
         } else if self.state.had_majority {
             self.state.minority_at = Some(now);
         }
-        self.state.is_isolated = self.state.had_majority && !is_received;
+        self.state.is_isolated = self.state.had_majority && !reaches_majority;
         // Only an active primary serves its slots. Lease expiry does not change the state: replies wait until
         // the lease is renewed, or until this node has been isolated for the node timeout.
         let entitled = !self.topology.me().is_voter() || self.may_serve();
-        let up = covered && is_received && entitled;
+        let up = covered && reaches_majority && entitled;
         if up == self.state.up || (up && self.must_wait(now)) {
             return;
         }
@@ -77,7 +77,7 @@ impl Engine {
         if up {
             tracing::info!("cluster state: ok");
         } else {
-            tracing::warn!(covered, majority = is_received, entitled, "cluster state: fail");
+            tracing::warn!(covered, majority = reaches_majority, entitled, "cluster state: fail");
         }
     }
 

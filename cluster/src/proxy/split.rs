@@ -27,7 +27,7 @@ pub struct Split {
     /// The strategy for merging replies.
     pub kind: MergeStrategy,
     /// Arguments per key: the key itself, plus its value if any.
-    argv: usize,
+    args_per_key: usize,
 }
 
 /// The part of a split command that applies to a single slot.
@@ -43,30 +43,30 @@ pub struct SlotRequest {
 impl Split {
     /// Returns the strategy for splitting this command, or `None` if it cannot be split.
     pub fn for_command(spec: &CommandSpec) -> Option<Split> {
-        let (kind, argv) = match spec.name {
+        let (kind, args_per_key) = match spec.name {
             "mget" => (MergeStrategy::Values, 1),
             "mset" => (MergeStrategy::Ok, 2),
             "del" | "unlink" | "exists" | "touch" => (MergeStrategy::Sum, 1),
             _ => return None,
         };
-        Some(Split { kind, argv })
+        Some(Split { kind, args_per_key })
     }
 
     /// Splits the command into one part per slot. Parts are sorted by slot, and keys keep their original
     /// order within each part. Returns `None` if a key has no value.
     pub fn by_slot(self, args: &Args<'_>) -> Option<Vec<SlotRequest>> {
-        if !(args.len() - 1).is_multiple_of(self.argv) {
+        if !(args.len() - 1).is_multiple_of(self.args_per_key) {
             return None;
         }
-        let keys = (args.len() - 1) / self.argv;
+        let keys = (args.len() - 1) / self.args_per_key;
         let mut order: Vec<(Slot, usize)> =
-            (0..keys).map(|place| (Slot::for_key(args.at(1 + place * self.argv)), place)).collect();
+            (0..keys).map(|place| (Slot::for_key(args.at(1 + place * self.args_per_key)), place)).collect();
         order.sort_by_key(|(slot, _)| slot.number());
         let shares = order.chunk_by(|one, other| one.0 == other.0).map(|same| {
             let places: Vec<usize> = same.iter().map(|(_, place)| *place).collect();
             let argv = places.iter().flat_map(|place| {
-                let first = 1 + place * self.argv;
-                (first..first + self.argv).map(|index| args.at(index))
+                let first = 1 + place * self.args_per_key;
+                (first..first + self.args_per_key).map(|index| args.at(index))
             });
             let argv: Vec<&[u8]> = std::iter::once(args.at(0)).chain(argv).collect();
             SlotRequest { slot: same[0].0, request: OwnedRequest::from_argv(argv.into_iter()), places }

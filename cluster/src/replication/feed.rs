@@ -340,13 +340,12 @@ impl<'f> Feed<'f> {
             return;
         }
         self.sent_shard = change;
-        let digest_receiver = self.node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.shard_slots()));
-        if let Some(digest_receiver) = digest_receiver {
+        let shard = self.node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.shard_slots()));
+        if let Some(shard) = shard {
             PrimaryFrame::Shard {
-                config_epoch: digest_receiver.config_epoch.0,
-                slots: &digest_receiver.slots.to_wire(),
-                transfers: extensions::render_transfers(&digest_receiver.transfers, &digest_receiver.moves)
-                    .as_bytes(),
+                config_epoch: shard.config_epoch.0,
+                slots: &shard.slots.to_wire(),
+                transfers: extensions::render_transfers(&shard.transfers, &shard.moves).as_bytes(),
             }
             .encode(&mut self.output);
         }
@@ -391,7 +390,7 @@ impl<'f> Feed<'f> {
             // A requested generation that is still unwritten will be written immediately, then sent.
             let feeds = &self.node.replication.feeds;
             let (sent_shard, asked) = (self.sent_shard, self.asked);
-            let digest_receiver = |wanted: &u64| {
+            let is_handled = |wanted: &u64| {
                 (*wanted <= wants || *wanted > generation)
                     && feeds.shard_version() == sent_shard
                     && feeds.ack_requests() == asked
@@ -400,7 +399,7 @@ impl<'f> Feed<'f> {
                 tokio::select! {
                     biased;
                     written = self.follower.wait_for_runs() => written,
-                    _ = wanted.wait_for(|wanted| !digest_receiver(wanted)) => Ok(()),
+                    _ = wanted.wait_for(|wanted| !is_handled(wanted)) => Ok(()),
                 }
             };
             // Nothing was written. Resend the generation so the replica replies with a heartbeat.

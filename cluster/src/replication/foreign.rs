@@ -310,9 +310,9 @@ impl Connection<'_> {
 
     /// Sends a request. If the primary has disconnected, the error is reported only after its remaining
     /// commands have been read.
-    async fn send(&mut self, arg_ranges: &[&str]) -> Result<(), LinkError> {
+    async fn send(&mut self, argv: &[&str]) -> Result<(), LinkError> {
         let mut request = Vec::new();
-        write::request(&mut request, arg_ranges);
+        write::request(&mut request, argv);
         self.sent_at = Instant::now();
         timeout(self.patience, self.stream.write_all(&request)).await.map(drop).map_err(|_| LinkError::Silent)
     }

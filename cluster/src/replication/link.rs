@@ -195,8 +195,8 @@ async fn open<'l>(
         repl_timeout,
         unsynced: VecDeque::new(),
         unacknowledged: None,
-        acknowledged: 0,
-        acknowledged_at: Instant::now(),
+        newest_generation: 0,
+        last_generation_at: Instant::now(),
         quiet_until: Instant::now(),
         write_failed: false,
         wanted: 0,
@@ -271,9 +271,9 @@ struct PrimaryLink<'l> {
     /// which the oldest unacknowledged generation was applied.
     unacknowledged: Option<(u64, Instant)>,
     /// The newest generation that the primary has sent.
-    acknowledged: u64,
+    newest_generation: u64,
     /// When the last generation arrived.
-    acknowledged_at: Instant,
+    last_generation_at: Instant,
     /// Acks are suppressed until this time unless a client is waiting.
     quiet_until: Instant,
     /// True if the primary has stopped reading. Frames it already sent may still arrive.
@@ -319,7 +319,7 @@ impl PrimaryLink<'_> {
                     None => std::future::pending().await,
                 }
             };
-            let due = (self.acknowledged_at + Duration::from_millis(ACK_MS)).max(self.quiet_until);
+            let due = (self.last_generation_at + Duration::from_millis(ACK_MS)).max(self.quiet_until);
             let due = self.unacknowledged.map(|_| due);
             let frame = tokio::select! {
                 biased;
@@ -383,7 +383,7 @@ impl PrimaryLink<'_> {
                 self.unsynced.push_back((generation, store.generation()));
                 let (now, stopped) = (Instant::now(), Duration::from_millis(STOPPED_MS));
                 let was_stopped =
-                    now.duration_since(std::mem::replace(&mut self.acknowledged_at, now)) > stopped;
+                    now.duration_since(std::mem::replace(&mut self.last_generation_at, now)) > stopped;
                 if was_stopped && !self.input.is_empty() {
                     self.suppress_acks();
                 }
@@ -391,8 +391,8 @@ impl PrimaryLink<'_> {
                 self.unacknowledged = Some((generation.max(before), since));
                 // Receiving the same generation again means that an ack is requested. If a client is waiting
                 // for durability, send only one ack, once the generation is on disk.
-                let asked = generation <= self.acknowledged;
-                self.acknowledged = self.acknowledged.max(generation);
+                let asked = generation <= self.newest_generation;
+                self.newest_generation = self.newest_generation.max(generation);
                 if !asked && now.duration_since(since) < Duration::from_millis(ACK_MS_MAX) {
                     continue;
                 }
@@ -424,8 +424,8 @@ impl PrimaryLink<'_> {
                 {
                     frames.push((range, self.input.split_to(end).freeze()));
                 }
-                Some(PrimaryFrame::Generation { wanted: acknowledged, .. }) => {
-                    wanted = acknowledged;
+                Some(PrimaryFrame::Generation { wanted: requested, .. }) => {
+                    wanted = requested;
                     break;
                 }
                 _ => break,
@@ -468,7 +468,7 @@ impl PrimaryLink<'_> {
     ) -> Result<(), ConnectionError> {
         let (Some(bus), Some((primary, _))) = (&self.node.bus, self.primary) else { return Ok(()) };
         let text = std::str::from_utf8(transfers).map_err(|_| ConnectionError::Protocol)?;
-        let mut acknowledged = ShardSlots {
+        let mut shard = ShardSlots {
             config_epoch: Epoch(config_epoch.min(EPOCH_MAX)),
             slots: SlotSet::from_wire(slots),
             transfers: Transfers::new(),
@@ -477,14 +477,13 @@ impl PrimaryLink<'_> {
         for line in text.lines().take(TRANSFERS_RECORDED_MAX + 1) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
             if let ["moves", words @ ..] = words.as_slice() {
-                acknowledged.moves =
-                    extensions::parse_migrations(words).map_err(|_| ConnectionError::Protocol)?;
+                shard.moves = extensions::parse_migrations(words).map_err(|_| ConnectionError::Protocol)?;
                 continue;
             }
             let (id, transfer) = extensions::parse_transfer(&words).map_err(|_| ConnectionError::Protocol)?;
-            acknowledged.transfers.insert(id, transfer);
+            shard.transfers.insert(id, transfer);
         }
-        bus.execute(|engine, _, _| engine.handle_shard_slots(primary, acknowledged))
+        bus.execute(|engine, _, _| engine.handle_shard_slots(primary, shard))
             .map_err(ConnectionError::Unsaved)
     }
 

@@ -57,9 +57,8 @@ pub fn notify_service_manager(socket: &OsStr, state: &str) {
         Some(name) => SocketAddr::from_abstract_name(name),
         None => SocketAddr::from_pathname(socket),
     };
-    let reported =
-        address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(state.as_bytes(), &address));
-    if let Err(error) = reported {
+    let sent = address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(state.as_bytes(), &address));
+    if let Err(error) = sent {
         tracing::warn!(%error, "cannot notify the service manager that the node is {state}");
     }
 }

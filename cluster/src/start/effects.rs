@@ -37,11 +37,11 @@ impl BusHost for Node {
                 if !topology.moves.migrating.is_empty() && !self.replication.feeds.has_no_electable_replicas()
                 {
                     // Start notifying the replicas now, so that later commands do not have to wait.
-                    let reported = Arc::clone(&self);
+                    let this = Arc::clone(&self);
                     self.workers.spawn(async move {
-                        let timeout = Duration::from_millis(reported.config().cluster_node_timeout_ms.max(1));
+                        let timeout = Duration::from_millis(this.config().cluster_node_timeout_ms.max(1));
                         if let Err(why) =
-                            slot_migration::wait_until_migrations_replicated(&reported, timeout).await
+                            slot_migration::wait_until_migrations_replicated(&this, timeout).await
                         {
                             tracing::debug!(why, "not all replicas have confirmed which slots are migrating");
                         }

@@ -109,10 +109,10 @@ impl Mailbox {
     pub fn post_document(&self, opening_id: OpenRequestId, add: impl FnOnce(&mut DocumentEvents)) {
         self.post(|_| {
             let mut documents = self.shared.documents.lock();
-            let has_events = documents.entry(opening_id).or_default();
-            has_events.opening_id = opening_id;
-            add(has_events);
-            merge(&mut has_events.updates);
+            let events = documents.entry(opening_id).or_default();
+            events.opening_id = opening_id;
+            add(events);
+            merge(&mut events.updates);
         });
     }
 
@@ -211,14 +211,14 @@ mod tests {
             let mut txn = doc.transact_mut();
             text.push(&mut txn, "x");
             let update = txn.encode_update_v1().into();
-            mailbox.post_document(1, |has_events| has_events.updates.push(update));
+            mailbox.post_document(1, |events| events.updates.push(update));
         }
-        let has_events = mailbox.take(1).document.unwrap();
-        assert!(has_events.updates.len() <= BATCH_UPDATES_MAX + 1);
+        let events = mailbox.take(1).document.unwrap();
+        assert!(events.updates.len() <= BATCH_UPDATES_MAX + 1);
         let copy = Doc::new();
         let shown = copy.get_or_insert_text("content");
         let mut txn = copy.transact_mut();
-        for update in &has_events.updates {
+        for update in &events.updates {
             txn.apply_update(Update::decode_v1(update).unwrap()).unwrap();
         }
         assert_eq!(shown.get_string(&txn).len(), 3 * BATCH_UPDATES_MAX);
@@ -227,11 +227,11 @@ mod tests {
     #[test]
     fn events_are_buffered_until_their_document_is_shown() {
         let mailbox = Mailbox::new();
-        mailbox.post_document(1, |has_events| has_events.ready = true);
-        mailbox.post_document(2, |has_events| has_events.updates.push(Bytes::from_static(b"b")));
-        mailbox.post_document(1, |has_events| has_events.updates.push(Bytes::from_static(b"a")));
-        let has_events = mailbox.take(2).document.unwrap();
-        assert_eq!((has_events.opening_id, has_events.ready, has_events.updates.len()), (2, false, 1));
+        mailbox.post_document(1, |events| events.ready = true);
+        mailbox.post_document(2, |events| events.updates.push(Bytes::from_static(b"b")));
+        mailbox.post_document(1, |events| events.updates.push(Bytes::from_static(b"a")));
+        let events = mailbox.take(2).document.unwrap();
+        assert_eq!((events.opening_id, events.ready, events.updates.len()), (2, false, 1));
         assert_eq!(mailbox.take(1).document.unwrap().updates, ["a"]);
     }
 }

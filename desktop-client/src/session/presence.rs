@@ -90,7 +90,7 @@ impl RoomPresence {
     /// Time of the next [`RoomPresence::message`]. `None` if there is nothing to send.
     pub fn next_message_at_ms(&self) -> Option<u64> {
         let wait = u64::try_from(CARET_WAIT.as_millis()).unwrap_or(u64::MAX);
-        self.dirty.then(|| self.sent_ms.map_or(0, |announced| announced.saturating_add(wait)))
+        self.dirty.then(|| self.sent_ms.map_or(0, |sent_ms| sent_ms.saturating_add(wait)))
     }
 
     /// The awareness message to send, if one is due. It carries only the latest caret.

@@ -56,7 +56,7 @@ impl Drawing {
         let (mut drawing, width) = (Drawing::default(), width.max(CELL_WIDTH_MAX));
         let mut caption = Vec::new();
         match figure {
-            Figure::Message(labels) => drawing.add_message(view, labels, width),
+            Figure::Message(message) => drawing.add_message(view, message, width),
             Figure::Contents(headings) if headings.is_empty() => {
                 drawing.add_message(view, tr("Headings you add will appear here."), width);
             }
@@ -117,11 +117,11 @@ impl Drawing {
         self.labels.push((Point::new(x, top), layout, ink));
     }
 
-    fn add_message(&mut self, view: &gtk::Widget, labels: &str, width: i32) {
+    fn add_message(&mut self, view: &gtk::Widget, message: &str, width: i32) {
         self.height = PADDING[1];
         self.add_line(
             PADDING[0],
-            layout(view, labels, width - 2 * PADDING[0] as i32, None),
+            layout(view, message, width - 2 * PADDING[0] as i32, None),
             TextColor::Quiet,
         );
         self.height += PADDING[1];
@@ -130,10 +130,10 @@ impl Drawing {
 
     fn add_table_of_contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
         let top = headings.iter().map(|(level, _)| *level).min().unwrap_or(1);
-        for (number, (level, labels)) in headings.iter().enumerate() {
+        for (number, (level, title)) in headings.iter().enumerate() {
             let x = PADDING[0] + f32::from(level - top) * LEVEL_INDENT;
             self.height += 3.0;
-            self.add_line(x, layout(view, labels, width - x as i32, None), TextColor::Link(number));
+            self.add_line(x, layout(view, title, width - x as i32, None), TextColor::Link(number));
         }
         self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
     }
@@ -181,8 +181,8 @@ impl Drawing {
 }
 
 /// Lays out text wrapped at `width` pixels.
-fn layout(view: &gtk::Widget, labels: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
-    let layout = view.create_pango_layout(Some(&labels.replace('\0', "\u{FFFD}")));
+fn layout(view: &gtk::Widget, text: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
+    let layout = view.create_pango_layout(Some(&text.replace('\0', "\u{FFFD}")));
     let attributes = pango::AttrList::new();
     look.into_iter().for_each(|look| attributes.insert(look));
     layout.set_attributes(Some(&attributes));

@@ -271,14 +271,14 @@ impl Figures {
 /// Decodes an image, limiting it to the screen resolution. Returns the image with its width and height.
 fn decode_image(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let (loader, factor) = (PixbufLoader::new(), Rc::new(Cell::new(1.0)));
-    let (reported, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
+    let (shared_factor, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
     loader.connect_size_prepared(move |loader, width, height| {
         // Use the shorter and longer sides, because a photo may be rotated after decoding.
         let (short, long) = (width.min(height) as f32, width.max(height) as f32);
         let fit = (COLUMN_WIDTH_MAX as f32 / short).min(2.0 * PICTURE_HEIGHT_MAX as f32 / long).min(1.0);
-        reported.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });
+        shared_factor.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });
         let [width, height] =
-            [width, height].map(|side| ((side as f32 * reported.get()).round() as i32).max(1));
+            [width, height].map(|side| ((side as f32 * shared_factor.get()).round() as i32).max(1));
         loader.set_size(width, height);
     });
     let written = loader.write(file);

@@ -179,18 +179,18 @@ fn reflow_as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
     let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
     let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];
     while let Some(widget) = waiting.pop() {
-        let labels = |name| widget.property::<Option<String>>(name).unwrap_or_default();
+        let property = |name| widget.property::<Option<String>>(name).unwrap_or_default();
         if widget.is::<gtk::ShortcutsGroup>() {
             group =
-                adw::PreferencesGroup::builder().title(glib::markup_escape_text(&labels("title"))).build();
+                adw::PreferencesGroup::builder().title(glib::markup_escape_text(&property("title"))).build();
             page.add(&group);
         } else if widget.is::<gtk::ShortcutsShortcut>()
             && widget.ancestor(gtk::ShortcutsGroup::static_type()).is_some()
         {
-            let keys: Vec<_> = (labels("accelerator").split(' ').filter_map(gtk::accelerator_parse))
+            let keys: Vec<_> = (property("accelerator").split(' ').filter_map(gtk::accelerator_parse))
                 .map(|(key, modifiers)| gtk::accelerator_get_label(key, modifiers))
                 .collect();
-            group.add(&row(&labels("title"), &keys.join(", "), []));
+            group.add(&row(&property("title"), &keys.join(", "), []));
         }
         waiting.extend(std::iter::successors(widget.last_child(), WidgetExt::prev_sibling));
     }

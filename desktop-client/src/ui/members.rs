@@ -97,18 +97,18 @@ impl Panel<MembersDialog> {
         TeamMember { id, name, email, role, state, suspended, budget, .. }: &TeamMember,
         own: Option<&str>,
     ) -> Option<adw::ActionRow> {
-        let visible = match state {
+        let details = match state {
             MemberState::Removed => return None,
             _ if *suspended => tr("Suspended"),
             MemberState::Invited => tr("Invited"),
             MemberState::Active => tr("Active"),
             MemberState::Program => tr("API client"),
         };
-        let visible = join_details(&[email.as_deref().unwrap_or_default(), visible]);
+        let details = join_details(&[email.as_deref().unwrap_or_default(), details]);
         let budget = self.budget_button(id, name, *budget);
         if own == Some(id) {
             let role = gtk::Label::new(Some(label_for(&ROLES, role)));
-            return Some(row(name, &visible, [role.upcast(), budget.upcast()]));
+            return Some(row(name, &details, [role.upcast(), budget.upcast()]));
         }
         let (path, question) = (format!("/members/{id}"), tr!("Remove {name}?", name));
         let (changed, invitations) = (path.clone(), format!("{path}/invitations"));
@@ -154,7 +154,7 @@ impl Panel<MembersDialog> {
             suspend.upcast(),
             remove.upcast(),
         ];
-        Some(row(name, &visible, controls))
+        Some(row(name, &details, controls))
     }
 
     /// Creates a button that opens a member's budget.

@@ -120,7 +120,7 @@ impl Collaborators {
         let mut announced: Vec<(ClientId, u64, String)> =
             self.gone.drain(..).map(|(client, clock)| (client, clock, GONE.to_owned())).collect();
         for (client, own) in &mut self.own {
-            if own.sent_ms.is_some_and(|announced| now_ms.saturating_sub(announced) < RENEW_MS) {
+            if own.sent_ms.is_some_and(|sent_ms| now_ms.saturating_sub(sent_ms) < RENEW_MS) {
                 continue;
             }
             (own.clock, own.sent_ms) = ((own.clock + 1).min(NUMBER_MAX), Some(now_ms));

@@ -409,8 +409,8 @@ impl<'a> SpanBuilder<'a> {
             }
             self.add_markup(underline, SpanKind::Blank, &whole);
         } else if self.read > whole.start {
-            let range = self.trimmed(whole.start + usize::from(level)..whole.end).start;
-            self.add_markup(whole.start..range, SpanKind::Hidden, &(whole.start..last.end));
+            let text_start = self.trimmed(whole.start + usize::from(level)..whole.end).start;
+            self.add_markup(whole.start..text_start, SpanKind::Hidden, &(whole.start..last.end));
             self.add_markup(self.read..whole.end, SpanKind::Hidden, &(whole.start..last.end));
         }
         self.add(whole, SpanKind::Heading(level));

@@ -488,9 +488,9 @@ impl Sheet {
             ends.into_iter().fold((0, 0), |(rows, cols), (row, col)| (rows.max(row), cols.max(col)));
         let end = |lines: &Dimension, styles: &BTreeMap<DimensionKey, Style>| {
             let styled = styles.keys().filter_map(|line| lines.position(*line)).max();
-            let properties = lines.iter_attributes().last().map(|(position, _)| *position);
+            let last_with_attributes = lines.iter_attributes().last().map(|(position, _)| *position);
             let grouped = lines.groups().iter().map(|group| group.last).max();
-            styled.max(properties).max(grouped).map_or(0, |last| last + 1)
+            styled.max(last_with_attributes).max(grouped).map_or(0, |last| last + 1)
         };
         (rows.max(end(&self.rows, &self.row_styles)), cols.max(end(&self.cols, &self.col_styles)))
     }

@@ -66,14 +66,14 @@ async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
     user.editor.replace(Some(editor));
     loop {
         sleep(STEP).await;
-        let (delta, mut editor) = (session.take().document.unwrap_or_default(), user.editor.borrow_mut());
+        let (events, mut editor) = (session.take().document.unwrap_or_default(), user.editor.borrow_mut());
         let editor =
-            editor.as_mut().filter(|_| delta.closed.is_none()).ok_or("the spreadsheet was closed")?;
-        editor.receive(&delta.updates);
-        delta
+            editor.as_mut().filter(|_| events.closed.is_none()).ok_or("the spreadsheet was closed")?;
+        editor.receive(&events.updates);
+        events
             .status
             .inspect(|it| user.is_saved.set(it.connection == ConnectionStatus::Online && it.unsaved == 0));
-        if !editor.has_list() && number == 0 && delta.ready {
+        if !editor.has_list() && number == 0 && events.ready {
             editor.create_list();
         } else if editor.has_list() && world.stage.get() == SimStage::Load && random.below(3) == 0 {
             editor.perform(STRUCTURAL[random.below(STRUCTURAL.len() as u64) as usize]);

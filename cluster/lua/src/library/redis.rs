@@ -191,9 +191,9 @@ fn set_replication(state: &mut State) -> Result<u32> {
 }
 
 fn log(state: &mut State) -> Result<u32> {
-    let arg_ranges = (2..=state.count()).filter_map(|index| state.text(state.argument(index)));
-    let arg_ranges = arg_ranges.map(|word| word.chars().take(LOGGED_MAX).collect::<String>());
-    let text = arg_ranges.collect::<Vec<_>>().join(" ").chars().take(LOGGED_MAX).collect::<String>();
+    let parts = (2..=state.count()).filter_map(|index| state.text(state.argument(index)));
+    let parts = parts.map(|word| word.chars().take(LOGGED_MAX).collect::<String>());
+    let text = parts.collect::<Vec<_>>().join(" ").chars().take(LOGGED_MAX).collect::<String>();
     match state.check_integer(1) {
         _ if state.count() < 2 => return raise_error(state, "redis.log() requires two arguments or more."),
         Ok(0) => tracing::trace!(?text, "script log message"),

@@ -204,15 +204,15 @@ fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, add
     }
     let mut text = [0; StreamId::TEXT_BYTES_MAX];
     let len;
-    let mut argc: Vec<&[u8]> = Vec::with_capacity(args.len() + 3);
-    argc.extend([&b"XADD"[..], args.at(1)]);
+    let mut argv: Vec<&[u8]> = Vec::with_capacity(args.len() + 3);
+    argv.extend([&b"XADD"[..], args.at(1)]);
     if added.trimmed > 0 {
         len = added.len.to_string();
-        argc.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
+        argv.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
     }
-    argc.push(added.id.format_into(&mut text));
-    argc.extend(args.from(options.rest));
-    context.log_effect(&argc);
+    argv.push(added.id.format_into(&mut text));
+    argv.extend(args.from(options.rest));
+    context.log_effect(&argv);
 }
 
 pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

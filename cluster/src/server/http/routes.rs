@@ -104,14 +104,14 @@ async fn join(exchange: &RequestContext) -> Result {
 
 /// Handles `/healthz`. This endpoint requires no authentication, so it does not reveal any details.
 fn health(node: &Node) -> Result {
-    let last_error = match () {
+    let reason = match () {
         () if node.replication.is_partial() => "The node is still syncing.",
         () if node.log.check().is_err() => "The log cannot be written.",
         () if node.log.is_damaged() => "A log file is damaged.",
         () if !node.view.is_up() => "The cluster is down.",
         () => return Ok(response(StatusCode::OK, TEXT, "ok\n")),
     };
-    Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, last_error))
+    Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, reason))
 }
 
 /// `/metrics`

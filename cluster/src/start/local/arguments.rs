@@ -94,12 +94,12 @@ mod tests {
     #[test]
     fn nodes_share_settings_except_port_and_directory() {
         let arguments = parse_line("--nodes 2 --port 7100 --dir d --appendfsync always").unwrap();
-        let reported: Vec<_> = arguments
+        let actual: Vec<_> = arguments
             .settings
             .iter()
             .map(|s| ["port", "dir", "appendfsync", "cluster-enabled"].map(|name| s.get(name).unwrap()))
             .collect();
-        assert_eq!(reported, [["7100", "d/7100", "always", "yes"], ["7101", "d/7101", "always", "yes"]]);
+        assert_eq!(actual, [["7100", "d/7100", "always", "yes"], ["7101", "d/7101", "always", "yes"]]);
     }
 
     #[test]

@@ -135,7 +135,7 @@ impl Binding {
             let (own, fill) =
                 (sheet.properties(), self.values.borrow().toolbar_state(sheet, self.selection().active).fill);
             let entry =
-                |labels: &str, change| (labels.to_owned(), ToolEvent::Sheet(sheet.id().clone(), change));
+                |label: &str, change| (label.to_owned(), ToolEvent::Sheet(sheet.id().clone(), change));
             let page = own.page;
             let mut entries = vec![
                 entry(

@@ -79,7 +79,7 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     }
     let (mut slots, mut moved_at, priority) = (usize::MAX, Instant::now(), LEAVING_PRIORITY.to_string());
     // A node loses this setting when it restarts. Unresponsive nodes are retried in the next round.
-    let report = async |priority: &str| {
+    let set_priority = async |priority: &str| {
         for node in &own.seeds {
             let _sent = own.query_node(node, &["CONFIG", "SET", "replica-priority", priority]).await;
         }
@@ -90,10 +90,10 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     );
     while !machine.has_left() {
         if are_all_leaving(&own, nodes.iter().filter(|node| node.machine != *name)).await {
-            report(STAYING_PRIORITY).await;
+            set_priority(STAYING_PRIORITY).await;
             return Err(format!("{name} cannot leave because all other machines are leaving").into());
         }
-        report(&priority).await;
+        set_priority(&priority).await;
         let left =
             |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots.len()).sum();
         let left = cluster_status::nodes(&own).await.map_or(slots, left);

@@ -182,8 +182,8 @@ impl<'a> ParsedMarkdown<'a> {
 }
 
 /// Returns a heading's id. `taken` counts the ids of the previous headings.
-pub(super) fn heading_id(caption: &str, taken: &mut BTreeMap<String, usize>) -> String {
-    let name = caption.trim().to_lowercase().replace(char::is_whitespace, "-");
+pub(super) fn heading_id(title: &str, taken: &mut BTreeMap<String, usize>) -> String {
+    let name = title.trim().to_lowercase().replace(char::is_whitespace, "-");
     let name = name.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "");
     let count = taken.entry(name.clone()).and_modify(|count| *count += 1).or_default();
     if *count == 0 { name } else { format!("{name}-{count}") }

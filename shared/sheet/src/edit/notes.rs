@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn notes_keep_concurrent_edits_when_their_row_is_moved() {
         let (mut ana, mut ben) = (SheetDocument::new(7).unwrap(), SheetDocument::new(8).unwrap());
-        let reported = ana.write_note(FIRST_SHEET, at("B2"), "Ana", "Who pays?").unwrap();
+        let note_edit = ana.write_note(FIRST_SHEET, at("B2"), "Ana", "Who pays?").unwrap();
         let answered = ben.write_note(FIRST_SHEET, at("B2"), "Ben", " Me ").unwrap();
-        ben.apply(&[&reported.updates[0]]);
+        ben.apply(&[&note_edit.updates[0]]);
         ana.apply(&[&answered.updates[0]]);
         ana.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
         assert_eq!([note(&ana, "B3"), note(&ana, "B2")], ["Ana: Who pays?\nBen: Me", ""]);

@@ -126,10 +126,10 @@ fn simplify_for_generators(schemas: &mut Value) {
         let mut references = Vec::new();
         for variant in variants(&original[name], &original) {
             let tags = ["do", "type"].map(|tag| &variant["properties"][tag]["enum"][0]);
-            let mut message: Vec<_> = tags.into_iter().filter_map(Value::as_str).collect();
+            let mut name_parts: Vec<_> = tags.into_iter().filter_map(Value::as_str).collect();
             let label = variant["required"][0].as_str().or(variant["enum"][0].as_str());
-            message.extend(label.filter(|_| message.is_empty()));
-            let title = format!("{}_{name}", message.join("_"));
+            name_parts.extend(label.filter(|_| name_parts.is_empty()));
+            let title = format!("{}_{name}", name_parts.join("_"));
             references.push(json!({ "$ref": format!("#/components/schemas/{title}") }));
             schemas[title] = variant;
         }
