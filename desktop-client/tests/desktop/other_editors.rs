@@ -74,5 +74,5 @@ fn remove_a_foreign_root(desktop: &Desktop) {
     ana.wait_for_label("All changes saved");
     let read =
         desktop.backend.service.request("GET", "/documents/notes/roots", "").expect("the request failed");
-    assert!(read.contains(r#""count":0"#), "{read}");
+    assert!(read.contains(r#""total":0"#), "{read}");
 }

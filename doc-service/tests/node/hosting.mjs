@@ -245,7 +245,7 @@ const requests = {
     await choose(page, 'Main menu', 'Members')
     await button(page, 'Remove: Gus').click()
     await button(page, 'Remove').click()
-    await gus.locator('.banner', { hasText: 'has expired' }).waitFor()
+    await gus.locator('.banner', { hasText: 'You were signed out' }).waitFor()
     await page.reload()
     await choose(page, 'Main menu', 'Audit log')
     await page.getByRole('listitem').filter({ hasText: 'Gus deleted' }).filter({ hasText: 'plans/2027/été' }).waitFor()

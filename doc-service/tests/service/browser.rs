@@ -129,7 +129,7 @@ fn cells_that_are_not_loaded_are_locked_in_the_browser() {
     let mut records: Vec<_> = (1..=200).map(record).collect();
     send("POST", "/documents", json!({ "kind": "sheet", "id": "records" }));
     send("PUT", "/documents/records/values/A1", json!({ "values": records }));
-    send("POST", "/documents/records/edits", json!([{ "do": "add_sheet" }]));
+    send("POST", "/documents/records/commands", json!({ "commands": [{ "do": "add_sheet" }] }));
 
     let mut ana = Yjs::run(&["unloaded.mjs", &stage.address()]);
     for step in ["typeAhead", "loseConnection", "tryToEdit", "copyAndSum", "finishEdit"] {
@@ -140,7 +140,7 @@ fn cells_that_are_not_loaded_are_locked_in_the_browser() {
     records[189][1] = "ahead".to_owned();
     records[0][0] = "loaded".to_owned();
     records[1][0] = "scrolled".to_owned();
-    let csv = request(&stage.service, "GET", "/documents/records?format=csv", None).body;
+    let csv = request(&stage.service, "GET", "/documents/records/content?as=csv", None).body;
     assert_eq!(csv.lines().map(|line| line.split(',').collect()).collect::<Vec<Vec<_>>>(), records);
 }
 

@@ -169,7 +169,7 @@ fn browser_changes_permissions_only_after_confirmation() {
     let roles = |id: &str| json!(members.each_ref().map(|member| member.role(id)));
     for (id, folder) in [("plan", ""), ("budget", "Work")] {
         root.request("POST /documents", json!({ "kind": "text", "id": id, "folder": folder }));
-        root.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana }));
+        root.request(&format!("PUT /documents/{id}/sharing"), json!({ "owner": ana }));
     }
     let mut browser = Yjs::run(&["permissions.mjs", &stage.address()]);
 
