@@ -338,7 +338,7 @@ pub(crate) fn write(
                 let at = Position { row, col };
                 let is_unchanged = match batch.rendering {
                     Some(rendering) => {
-                        rendering.check_write_back(&scope, values, at, value).map_err(locate)?
+                        rendering.check_write_back(&scope, values, at, value, batch.raw).map_err(locate)?
                     }
                     None => Rendering::Computed.reads_as(&scope, values, at, value),
                 };

@@ -85,6 +85,7 @@ impl Rendering {
         values: &Values,
         at: Position,
         value: &CellValue,
+        raw: bool,
     ) -> Result<bool, CommandRejection> {
         if self.reads_as(scope, values, at, value) {
             return Ok(true);
@@ -96,6 +97,13 @@ impl Rendering {
                 at.name()
             );
             return Err(reject(ErrorCode::FormulaColumn, message));
+        }
+        // A client that moves results around must not turn someone's text into a formula.
+        let looks_like_formula = matches!(value, CellValue::Text(text) if text.trim_start().starts_with('='));
+        if self.shows_results() && looks_like_formula && !raw {
+            let message = "this value could be text or a formula: \
+                           use \"raw\": true for text, or \"as\": \"formulas\" for a formula";
+            return Err(reject(ErrorCode::InvalidFormula, message));
         }
         Ok(false)
     }
@@ -143,7 +151,7 @@ pub(crate) fn enter(
     let mut entries = Entries::default();
     for_each_value(first, rows, |at, value| {
         let is_unchanged = match (rendering, scope.sheet.cell_at(at.row, at.col), value) {
-            (Some(rendering), ..) => rendering.check_write_back(&scope, values, at, value)?,
+            (Some(rendering), ..) => rendering.check_write_back(&scope, values, at, value, raw)?,
             // Text such as `007` must not become a number because a client wrote it back.
             (None, Some(Cell::Text(current)), CellValue::Text(text)) => **current == **text,
             (None, ..) => false,

@@ -109,14 +109,8 @@ pub(super) fn read(
     locale: &Locale,
 ) -> Result<(ImportedWorkbook, Losses), FileError> {
     let form = form.cloned().unwrap_or_else(|| guess_dialect(file, locale));
-    let encoding = Encoding::for_label(form.encoding.as_bytes()).unwrap_or(UTF_8);
-    let (decoded, _, has_errors) = encoding.decode(file);
-    let mut losses = Losses::default();
-    if has_errors {
-        losses.add(LossKind::Letters, decoded.matches(char::REPLACEMENT_CHARACTER).count());
-    }
-    let (_, text) = declared_separator(&decoded);
-    let fields = fields(text, form.separator)?;
+    let (text, losses) = decode(file, &form);
+    let fields = fields(&text, form.separator)?;
     let context = InputContext { locale: locale.with_decimal(form.decimal), year: None };
     let texts: Vec<&str> = fields.iter().map(|(_, field)| &**field).collect();
     let typed = CellInput::parse_all(&texts, &context);
@@ -142,8 +136,24 @@ pub(super) fn read(
     Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
 }
 
-/// Returns the non-empty fields and their positions.
-fn fields(text: &str, separator: char) -> Result<Vec<(Position, Cow<'_, str>)>, FileError> {
+/// Returns a file's text, without the line that declares its separator, and the characters that were lost.
+pub fn decode(file: &[u8], dialect: &CsvDialect) -> (String, Losses) {
+    let encoding = Encoding::for_label(dialect.encoding.as_bytes()).unwrap_or(UTF_8);
+    let (decoded, _, has_errors) = encoding.decode(file);
+    let mut losses = Losses::default();
+    if has_errors {
+        losses.add(LossKind::Letters, decoded.matches(char::REPLACEMENT_CHARACTER).count());
+    }
+    let (_, text) = declared_separator(&decoded);
+    (text.to_owned(), losses)
+}
+
+/// Returns the non-empty fields and their positions, row by row.
+///
+/// # Errors
+///
+/// Returns [`FileError::TooLarge`] if the fields do not fit in a sheet.
+pub fn fields(text: &str, separator: char) -> Result<Vec<(Position, Cow<'_, str>)>, FileError> {
     let mut fields = Vec::new();
     let (mut at, mut rest) = (Position::default(), text);
     while !rest.is_empty() {
@@ -241,7 +251,7 @@ fn detect_separator(text: &str) -> char {
 
 /// Detects the decimal separator from the numbers in the text. If there are no numbers, falls back to the
 /// user's decimal separator, unless it is also the field separator.
-fn detect_decimal(text: &str, separator: char, locale: &Locale) -> char {
+pub fn detect_decimal(text: &str, separator: char, locale: &Locale) -> char {
     let count = |sign: char| {
         let is_number = |field: &str| {
             let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -13,6 +13,7 @@
 //! - [`reads`]: reads and exports. [`excerpts`]: ranges and charts that are embedded in text documents.
 //! - [`records`]: reads tables and their records. [`conflicts`]: lists conflicts.
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
+//! - `csv_upload`: finds the changed fields of an uploaded file.
 //! - `receipts`: `Idempotency-Key` and `If-Match` across services. `bases`: the revisions that clients have
 //!   read.
 //! - [`revision`]: the names of a document's states.
@@ -27,6 +28,7 @@ pub mod changes;
 pub mod commands;
 pub mod comments;
 pub mod conflicts;
+mod csv_upload;
 mod envelope;
 pub mod excerpts;
 mod markdown_changes;

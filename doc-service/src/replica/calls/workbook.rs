@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rustidocs_calc::view::export::to_csv;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, UpdateValidationError};
 use rustidocs_editor::address::{self, Location};
@@ -10,7 +11,7 @@ use rustidocs_editor::values::{CellValue, Rendering};
 use rustidocs_editor::{
     Command, CommandLimits, CommandNotice, CommandRejection, EditorUser, Operation, RangeRef,
 };
-use rustidocs_files::text::{self, CsvDialect};
+use rustidocs_files::text::CsvDialect;
 use rustidocs_files::{self as files, Format, ImportOptions, Losses};
 use rustidocs_runtime::rng;
 use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument, SheetEdit, Workbook, WorkbookChange};
@@ -19,6 +20,7 @@ use shared::error_code::ErrorCode;
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
+use super::csv_upload::CsvUpload;
 use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
@@ -80,29 +82,60 @@ impl ScratchWorkbook {
     /// Replaces the whole workbook with an xlsx file, or one sheet's values with CSV or TSV.
     pub(super) fn replace(
         &mut self,
-        mut user: EditorUser,
+        user: EditorUser,
         format: Format,
         file: &[u8],
         sheet: &str,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
-        let (source, losses) = read_file(format, file, &user)?;
-        if format == Format::Xlsx {
+        // The reader sniffs the content, and would treat a truncated or wrong file as a one-column table.
+        if file.starts_with(b"PK\x03\x04") != (format == Format::Xlsx) {
+            return Err(Problem::invalid(format!("the request body is not valid {}", format.media_type())));
+        }
+        let losses = if format == Format::Xlsx {
+            let (source, losses) = read_file(file, None, &user)?;
             let edit = self.document.replace_with(source.workbook()).map_err(CommandRejection::from)?;
             self.publish(edit, pending)?;
-            return Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }));
+            losses
+        } else {
+            self.replace_values(user, format, file, sheet, pending)?
+        };
+        Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }))
+    }
+
+    /// Replaces one sheet's values with CSV or TSV. The sheet's own export changes nothing.
+    fn replace_values(
+        &mut self,
+        mut user: EditorUser,
+        format: Format,
+        file: &[u8],
+        sheet: &str,
+        pending: &mut PendingEdit,
+    ) -> Result<Losses, Problem> {
+        let computed = self.computed_values()?;
+        let scope = SheetScope::new(self.document.workbook(), sheet)?;
+        let separator = if format == Format::Tsv { '\t' } else { ',' };
+        if to_csv(scope.sheet, &computed, separator).is_ok_and(|export| export.as_bytes() == file) {
+            return Ok(Losses::default());
         }
 
-        let workbook = source.workbook();
-        let first = SheetScope::new(workbook, "")?.sheet;
-        let (rows, cols) = first.used_extent();
+        let mut upload = CsvUpload::new(format, file, &user.context.locale, &scope, &computed)?;
+        let (rows, cols) = upload.extent;
         if rows.saturating_mul(cols) > SHEET_CELLS_MAX {
             return Err(Problem::too_large(format!("a table can have at most {SHEET_CELLS_MAX} cells")));
         }
-        let cell =
-            |row, col| first.key_at(row, col).map(|key| workbook.input_text(first, key)).unwrap_or_default();
-        let values =
-            (0..rows).map(|row| (0..cols).map(|col| CellValue::Text(cell(row, col))).collect()).collect();
+        // The line break keeps the file from being empty.
+        let changed = upload.changed + "\n";
+        let (source, _) = read_file(changed.as_bytes(), Some(upload.dialect), &user)?;
+        let workbook = source.workbook();
+        let first = SheetScope::new(workbook, "")?.sheet;
+        let mut cell = |row, col| {
+            upload.unchanged.remove(&(row, col)).unwrap_or_else(|| {
+                let text = first.key_at(row, col).map(|key| workbook.input_text(first, key));
+                CellValue::Text(text.unwrap_or_default())
+            })
+        };
+        let values = (0..rows).map(|row| (0..cols).map(|col| cell(row, col)).collect()).collect();
 
         // File limits were already checked, and the cells above use the default input format.
         user.bounds = CommandLimits::Alone;
@@ -118,7 +151,7 @@ impl ScratchWorkbook {
         let range = CellRange::cell(Position::default()).into();
         let enter = Operation::SetValues { range, values, raw: false, rendering: Some(Rendering::Formulas) };
         self.run_command(&mut user, enter.on_sheet(sheet), pending)?;
-        Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }))
+        Ok(upload.losses)
     }
 
     /// Restores the workbook to `state` as a new edit.
@@ -216,16 +249,11 @@ pub(super) fn range_error(rejection: CommandRejection) -> Problem {
 }
 
 /// Parses a file in a separate process and returns it as a new document.
-fn read_file(format: Format, file: &[u8], user: &EditorUser) -> Result<(SheetDocument, Losses), Problem> {
-    // The reader sniffs the content, and would treat a truncated or wrong file as a one-column table.
-    if file.starts_with(b"PK\x03\x04") != (format == Format::Xlsx) {
-        return Err(Problem::invalid(format!("the request body is not valid {}", format.media_type())));
-    }
-    let mut guessed = text::guess_dialect(file, &user.context.locale);
-    if user.context.locale != Default::default() {
-        guessed.decimal = user.context.locale.decimal;
-    }
-    let text = Some(if format == Format::Tsv { CsvDialect { separator: '\t', ..guessed } } else { guessed });
+fn read_file(
+    file: &[u8],
+    text: Option<CsvDialect>,
+    user: &EditorUser,
+) -> Result<(SheetDocument, Losses), Problem> {
     let options = ImportOptions { locale: user.context.locale.name(), text };
     let read = files::process::read(file, &options, rng::random_u64() % FIRST_RESERVED_CLIENT);
     let files::ImportedSpreadsheet { updates, losses } = read.map_err(Problem::invalid)?;

@@ -230,6 +230,7 @@ async fn api_rejects_invalid_query_parameters() {
         ("POST /imports?preview=perhaps", "perhaps"),
         ("POST /imports?encoding=klingon", "klingon"),
         ("POST /imports?decimal=x", "decimal"),
+        ("POST /imports?name=notes", "name"),
         ("POST /imports?separator=ab", "separator"),
         ("POST /imports?locale=German", "de_DE"),
         ("POST /imports?locale=xx", "de_DE"),

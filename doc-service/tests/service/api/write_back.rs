@@ -2,9 +2,38 @@
 
 use serde_json::{Value, json};
 
-use super::{etag, read, setup, write};
+use super::{etag, put, read, setup, values, write};
 use crate::support::http::request;
 use crate::support::team::start_fixture;
+
+#[test]
+fn unchanged_fields_of_a_file_keep_their_cells() {
+    let stage = setup();
+    let service = &stage.service;
+    let rows = json!([[1.234, "1,5"], [2.125, "007"]]);
+    write(service, "shop/values/A1", &[], json!({ "values": rows, "raw": true }));
+    let total = write(service, "shop/values/A3", &[], json!({ "values": [["=A1*2"]] }));
+
+    for (format, media_type) in [("csv", "text/csv"), ("tsv", "text/tab-separated-values")] {
+        let file = read(service, &format!("shop/content?as={format}")).body;
+        put(service, "shop/content", media_type, &file);
+        assert_eq!(etag(&read(service, "shop/values/A1")), etag(&total), "{format}");
+    }
+
+    put(service, "shop/content", "text/csv", "1.235,\"1,5\"\n2.125,007\n");
+    assert_eq!(values(service, "Sheet1"), json!([[1.235, "1,5"], [2.125, "007"]]));
+    put(service, "shop/content", "text/csv", "1.235,\"1,5\"\n");
+    assert_eq!(values(service, "Sheet1"), json!([[1.235, "1,5"]]));
+}
+
+#[test]
+fn text_that_was_read_as_a_result_does_not_become_a_formula() {
+    let stage = setup();
+    let moved = |raw| json!({ "values": [["=1+1"]], "as": "computed", "raw": raw });
+    assert_eq!(write(&stage.service, "shop/values/A1", &[], moved(false)).status, 422);
+    write(&stage.service, "shop/values/A1", &[], moved(true));
+    assert_eq!(values(&stage.service, "A1"), json!([["=1+1"]]));
+}
 
 #[test]
 fn writing_back_content_changes_nothing() {

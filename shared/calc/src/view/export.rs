@@ -24,18 +24,22 @@ fn write_csv(
     separator: char,
     room: &mut usize,
 ) -> Result<String, SparseSheetError> {
-    let value = |key: CellKey| match sheet.cell(key) {
+    let filled: Vec<CellKey> = values.cells(sheet.id()).collect();
+    csv::write(sheet, &filled, separator, room, |row, col| {
+        sheet.key_at(row, col).map_or_else(String::new, |key| csv_field(sheet, values, key))
+    })
+}
+
+/// Returns a cell as it is exported to CSV, before quoting.
+pub fn csv_field(sheet: &Sheet, values: &Values, key: CellKey) -> String {
+    match sheet.cell(key) {
         Some(Cell::Number(number)) => plain::text(*number, sheet.number_format(key), NumberOrigin::Given),
         Some(Cell::Text(text)) => csv::escape_formula(String::from(&**text)),
         _ => match values.cell_value(sheet, key) {
             CalcValue::Text(text) => csv::escape_formula(text),
             other => other.to_text(sheet.effective_format(key).as_deref(), NumberOrigin::Computed),
         },
-    };
-    let filled: Vec<CellKey> = values.cells(sheet.id()).collect();
-    csv::write(sheet, &filled, separator, room, |row, col| {
-        sheet.key_at(row, col).map_or_else(String::new, value)
-    })
+    }
 }
 
 /// Exports all sheets as CSV for the document's readable snapshot. A single sheet is written as plain CSV. If

@@ -115,6 +115,11 @@ pub async fn import(
     // Browsers send locale names with a hyphen, such as `de-DE`.
     import.locale = import.locale.replace('-', "_");
     let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;
+    if import.name.as_ref().is_some_and(|name| !name.contains('.')) {
+        return Err(HttpError::bad_request(
+            "`name` needs an extension that gives the file's format, such as .md",
+        ));
+    }
     let may_create =
         || service.auth.authorize_create(&claims, import.id.as_deref(), import.workspace.clone());
     may_create().await?;
