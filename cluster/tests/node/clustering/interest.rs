@@ -7,6 +7,7 @@ use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::test_dir::TestDir;
 use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{ports, wait};
+use shared::limits::BUS_QUEUE_BYTES_MAX;
 
 fn three_nodes() -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
@@ -34,8 +35,8 @@ fn publish_count(node: &TestNode, way: &str) -> u64 {
 }
 
 fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
-    let argv = wire.read().into_elements().expect("an array");
-    argv.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
+    let elements = wire.read().into_elements().expect("an array");
+    elements.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
 }
 
 #[test]
@@ -176,7 +177,13 @@ fn pubsub_backlog_does_not_cause_pfail() {
     let mut publisher = BlockingConnection::connect(port);
     let message = "x".repeat(4 << 20);
     wait::until("the queue overflows", || {
-        publisher.call(&["PUBLISH", "c", &message]);
+        // A stalled link reconnects and empties its queue after each node timeout. A transaction fills the
+        // queue at once, however long the messages take to reach the node.
+        publisher.call(&["MULTI"]);
+        for _ in 0..=BUS_QUEUE_BYTES_MAX / message.len() {
+            publisher.call(&["PUBLISH", "c", &message]);
+        }
+        publisher.call(&["EXEC"]);
         info_number(&mut publisher, &["CLUSTER", "INFO"], "total_cluster_links_buffer_limit_exceeded") > 0
     });
     // The pongs received since then show that two more node timeouts have passed.
