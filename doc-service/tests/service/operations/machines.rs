@@ -288,7 +288,7 @@ fn three_machine_cluster_survives_any_single_failure() {
             for id in DOCUMENTS {
                 let name = Some(serde_json::json!({ "name": "Updated" }));
                 let version = team.request(machine, &format!("POST /documents/{id}/revisions"), name).json();
-                assert_not_in_future(version["id"].as_str().unwrap());
+                assert_not_in_future(version["revision"].as_str().unwrap());
             }
         }
         if cases(false, true) {
