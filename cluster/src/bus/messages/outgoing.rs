@@ -117,11 +117,11 @@ async fn serve(bus: &Bus, link: &OutgoingLink, mut stream: TcpStream) -> LinkClo
         tracing::debug!(%error, "no TCP_NODELAY");
     }
     let (reader, writer) = stream.split();
-    let (acknowledged, hearing) = watch::channel(None);
+    let (acknowledged, acknowledgments) = watch::channel(None);
     let ended = tokio::select! {
         biased;
         () = link.reset.notified() => LinkCloseReason::Stuck,
-        ended = write(bus, link, writer, hearing) => ended,
+        ended = write(bus, link, writer, acknowledgments) => ended,
         ended = read(bus, link, reader, acknowledged) => ended,
     };
     if let LinkCloseReason::Packet(error) = &ended {

@@ -168,7 +168,7 @@ fn xls_saved_in_libreoffice_matches_xlsx_formulas_and_formatting() {
     assert_eq!(sheet.properties.page.margins, Some([0.25, 0.5, 1.5, 2.0]));
     assert_eq!(sheet.merges, [range("E1", "F2"), range("E4", "F4")]);
     assert_eq!((&*sheet.notes[0].text, book.sheets[2].properties.hidden), ("Größe in €", true));
-    assert_eq!(format!("{:?}", sheet.lists[0].source), r#"Words(["Yes", "No"])"#);
+    assert_eq!(format!("{:?}", sheet.lists[0].source), r#"Items(["Yes", "No"])"#);
     assert!(sheet.lines.iter().any(|lines| lines.range.at == 1 && lines.size > Some(250.0)));
 }
 
