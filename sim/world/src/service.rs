@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use doc_service::config::{AuthSettings, ServerSettings};
+use doc_service::runtime::log::LogFormat;
 use doc_service::start;
 use rustidocs_runtime::client::{Address, ClientConfig};
 use tokio::time::sleep;
@@ -50,6 +51,7 @@ fn settings(world: &World) -> ServerSettings {
         idle_after: IDLE_AFTER,
         memory: 1 << 30,
         log: String::new(),
+        log_format: LogFormat::Text,
         // All clients on the simulated network have full access.
         auth: AuthSettings::default(),
     }
