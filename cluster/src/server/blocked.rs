@@ -14,6 +14,15 @@ use crate::proxy::dedicated_request::DedicatedRequest;
 use crate::replication::feed::ReplicaState;
 use crate::slot_migration::import::Offer;
 
+/// The result of one request.
+pub(super) enum RequestOutcome {
+    Done,
+    Blocked(BlockReason),
+    Close,
+    /// The request was not executed and will be retried once the forwarded requests complete.
+    Later,
+}
+
 /// A future that resolves to an encoded reply.
 pub type DeferredReply = Pin<Box<dyn Future<Output = Vec<u8>> + Send>>;
 

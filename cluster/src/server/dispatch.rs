@@ -9,7 +9,7 @@ use shared::resp::{inline, write};
 
 use super::access;
 use super::barrier::{Barrier, ReplyDependencies};
-use super::blocked::BlockReason;
+use super::blocked::{BlockReason, RequestOutcome};
 use super::command::cluster::endpoint;
 use super::command::{Handler, ResolvedCommand, SessionContext, table, transaction};
 use super::monitor::{self, Caller};
@@ -39,15 +39,6 @@ pub(super) enum DispatchResult {
     /// Close the connection after sending its replies.
     Close,
     /// The request is deferred until the forwarded requests complete.
-    Later,
-}
-
-/// The result of one request.
-pub(super) enum RequestOutcome {
-    Done,
-    Blocked(BlockReason),
-    Close,
-    /// The request was not executed and will be retried once the forwarded requests complete.
     Later,
 }
 

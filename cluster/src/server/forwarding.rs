@@ -8,9 +8,9 @@ use shared::resp::{Protocol, write};
 use shared::slot::Slot;
 
 use super::access;
-use super::blocked::BlockReason;
+use super::blocked::{BlockReason, RequestOutcome};
 use super::command::{Handler, ResolvedCommand, table};
-use super::dispatch::{RequestBatch, RequestOutcome};
+use super::dispatch::RequestBatch;
 use super::scripting::eval;
 use super::session::{ReplyMode, Session};
 use crate::command::pending_effects::PendingEffects;

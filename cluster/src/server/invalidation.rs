@@ -4,8 +4,8 @@
 //! a key is not missed if it moves to a node that was already scanned. Steps run at QUORUM, so a failover
 //! cannot bring a deleted key back. Steps are idempotent, so any step with an unknown result is retried.
 //!
-//! Each round of steps waits for the disks of a primary and its replicas, which takes much longer than scanning
-//! an empty slot. Rounds therefore cover more slots where the slots have few keys.
+//! Each round of steps waits for the disks of a primary and its replicas, which takes much longer than
+//! scanning an empty slot. Rounds therefore cover more slots where the slots have few keys.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Configures the destination, format and level of the process's event log. This is separate from the append-only
-//! data log.
+//! Configures the destination, format and level of the process's event log. This is separate from the
+//! append-only data log.
 
 use std::io;
 use std::path::Path;

@@ -52,8 +52,8 @@ pub fn start(rules: &str, format: LogFormat) -> Result<(), SettingsError> {
     started.map_err(|why| bad(why.to_string()))
 }
 
-// The spans below outlive the request that starts them, so they have no parent. Their level is `error`, so that
-// they add context to every line that is logged.
+// The spans below outlive the request that starts them, so they have no parent. Their level is `error`, so
+// that they add context to every line that is logged.
 
 /// Creates the span of a document's room.
 pub fn room_span(document: &DocumentId) -> Span {

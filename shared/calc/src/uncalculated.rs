@@ -1,8 +1,8 @@
 //! Finds the formulas that depend on an uncalculated cell, so that they show `#LIMIT!` too.
 //!
-//! The engine treats such a cell as an ordinary error, which `IFERROR` catches and `SUMIFS` skips. Its results
-//! therefore cannot be trusted, and the references in the formulas are followed instead. When in doubt, a
-//! formula counts as dependent: `IF` depends on both branches, and a lookup on its whole table.
+//! The engine treats such a cell as an ordinary error, which `IFERROR` catches and `SUMIFS` skips. Its
+//! results therefore cannot be trusted, and the references in the formulas are followed instead. When in
+//! doubt, a formula counts as dependent: `IF` depends on both branches, and a lookup on its whole table.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -10,8 +10,7 @@ use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
-use crate::server::blocked::BlockReason;
-use crate::server::dispatch::RequestOutcome;
+use crate::server::blocked::{BlockReason, RequestOutcome};
 use crate::server::session::Session;
 
 /// The context that gives a command access to its connection and the node.
