@@ -122,7 +122,7 @@ fn allow_members_in_free_form_responses(operation: &mut Operation) {
 /// `oneOf`, so each variant of a command becomes a named, flat object.
 fn simplify_for_generators(schemas: &mut Value) {
     let original = schemas.clone();
-    for name in ["Command", "TextCommand", "CommentCommand", "Event", "StyleChange"] {
+    for name in ["Command", "TextCommand", "CommentCommand", "Event"] {
         let mut references = Vec::new();
         for variant in variants(&original[name], &original) {
             let tags = ["do", "type"].map(|tag| &variant["properties"][tag]["enum"][0]);
@@ -161,12 +161,14 @@ fn variants(schema: &Value, all: &Value) -> Vec<Value> {
     }
 }
 
-/// Removes `items: false` from tuples, and states that free-form objects can have members.
+/// Removes `items: false` from tuples, and states that free-form objects can have members. Also removes
+/// `default: null`, because openapi-typescript requires every field that has a default.
 fn relax(schema: &mut Value) {
     let is_object = schema["type"] == "object" || schema["type"][0] == "object";
     schema.as_array_mut().into_iter().flatten().for_each(relax);
     let Some(members) = schema.as_object_mut() else { return };
     members.retain(|name, value| name != "items" || *value != false);
+    members.retain(|name, value| name != "default" || !value.is_null());
     if is_object && !members.contains_key("properties") {
         members.entry("additionalProperties").or_insert(true.into());
     }
