@@ -1,7 +1,7 @@
 //! Error responses: a status and problem details (RFC 9457).
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{Json, Path, Query};
+use axum::extract::{Path, Query};
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -25,8 +25,6 @@ pub type HttpResult<T = Response> = Result<T, HttpError>;
 pub type PathParam<T = String> = Result<Path<T>, PathRejection>;
 /// Extracts the query string, like [`PathParam`].
 pub type QueryParams<T> = Result<Query<T>, QueryRejection>;
-/// Extracts a JSON body, like [`PathParam`].
-pub type JsonBody<T> = Result<Json<T>, JsonRejection>;
 
 impl HttpError {
     /// Creates an error whose status follows from its code.

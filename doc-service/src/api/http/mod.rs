@@ -31,9 +31,9 @@ pub mod websocket;
 use std::sync::Arc;
 
 use axum::extract::FromRef;
-pub use body::RequestBody;
+pub use body::{JsonBody, JsonObject, RequestBody};
 pub use caller::{Caller, DocumentCaller, GlobalAdmin};
-pub use error::{HttpError, HttpResult, JsonBody, PathParam, QueryParams};
+pub use error::{HttpError, HttpResult, PathParam, QueryParams};
 pub use query::EmptyQuery;
 pub use routes::router;
 

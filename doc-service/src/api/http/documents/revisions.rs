@@ -21,7 +21,7 @@ use super::upload::Binary;
 use super::{DocumentPath, response};
 use crate::api::http::layers::conditions::WriteConditions;
 use crate::api::http::query::Paged;
-use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
+use crate::api::http::{HttpError, HttpResult, JsonObject, PathParam, RequestBody};
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::{Problem, changes, reads, versions};
 use crate::store::history::versions::{Marker, RevertedEdits};
@@ -183,7 +183,7 @@ pub(crate) async fn restore(Editor(request, _): Editor, path: PathParam<Revision
     request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
 pub(crate) async fn revert(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult {
-    let Revert { author, since } = request.receive(body).await?.parse_json()?;
+    let JsonObject(Revert { author, since }) = request.receive(body).await?.parse_json()?;
     let DocumentRequest { service, claims, id, .. } = &request;
     let after = since.as_millis().checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
     // Two concurrent reverts would both restore the deleted content.

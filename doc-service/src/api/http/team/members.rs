@@ -114,7 +114,7 @@ pub async fn add(
     body: JsonBody<CreateMemberRequest>,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     require_admin_or_self(&service, &claims, None)?;
-    let Json(CreateMemberRequest { name, email, role, program }) = body?;
+    let CreateMemberRequest { name, email, role, program } = body?.0;
     check_name(&name)?;
     if email.as_ref().is_some_and(|email| program || !is_email(email)) {
         return Err(HttpError::bad_request(
@@ -180,7 +180,7 @@ pub async fn change(
 ) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    let Json(body) = body?;
+    let body = body?.0;
     let current = service.auth.members.team().await?.account(&id)?.member.clone();
     // An administrator's retry must complete an earlier request, even if the member has already changed.
     let is_managing = claims.role == AccessRole::Admin && claims.member() != Some(&id);

@@ -150,7 +150,8 @@ pub async fn share_folder(
     body: JsonBody<Sharing>,
 ) -> HttpResult<StatusCode> {
     require_member(&service, &claims)?;
-    let (path, Json(mut sharing)) = (authorize_folder(&service, &claims, path).await?, body?);
+    let path = authorize_folder(&service, &claims, path).await?;
+    let mut sharing = body?.0;
     let team = service.auth.members.team().await?;
     let detail = validate(&team, &format!("{path}/"), &mut sharing, false)?;
     let old = service.share_folder(&claims, &path, &sharing).await?;
