@@ -2,6 +2,7 @@
 //!
 //! A cursor is base64url JSON with the name of the list and a position in it. The position is the sort key of
 //! the last item. If the list has no sort key, it is the ids of the items on both sides of the page break.
+//! The name of a nested list starts with its parents, such as the document and the table of a list of records.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -25,6 +26,9 @@ pub struct PageQuery {
     pub limit: Option<usize>,
     /// The `next_cursor` of the previous page.
     pub cursor: Option<String>,
+    /// The resources that the list belongs to, outermost first.
+    #[serde(skip)]
+    parents: Vec<String>,
 }
 
 /// The ids of the items on both sides of a page break.
@@ -37,9 +41,22 @@ pub struct PageBreak {
 }
 
 impl PageQuery {
+    /// Selects the page that a client asked for.
+    pub fn new(limit: Option<usize>, cursor: Option<String>) -> PageQuery {
+        PageQuery { limit, cursor, parents: Vec::new() }
+    }
+
     /// Selects the first page.
     pub fn first(limit: usize) -> PageQuery {
-        PageQuery { limit: Some(limit), cursor: None }
+        PageQuery::new(Some(limit), None)
+    }
+
+    /// Declares that the list belongs to a document, a table or a member. Its cursors are then rejected by
+    /// the same list of any other parent, where they would skip items.
+    #[must_use]
+    pub fn within(mut self, parent: &str) -> PageQuery {
+        self.parents.push(parent.to_owned());
+        self
     }
 
     /// Returns the maximum number of items.
@@ -62,8 +79,8 @@ impl PageQuery {
     pub fn position<P: DeserializeOwned>(&self, list: &str) -> Result<Option<P>, CatalogError> {
         let Some(cursor) = &self.cursor else { return Ok(None) };
         let json = URL_SAFE_NO_PAD.decode(cursor).unwrap_or_default();
-        match serde_json::from_slice::<(String, P)>(&json) {
-            Ok((name, position)) if name == list => Ok(Some(position)),
+        match serde_json::from_slice::<(Vec<String>, P)>(&json) {
+            Ok((name, position)) if name == self.full_name(list) => Ok(Some(position)),
             _ => Err(invalid_cursor()),
         }
     }
@@ -93,7 +110,7 @@ impl PageQuery {
             items.retain(|item| key(item) > last);
         }
         items.sort_by_cached_key(&key);
-        Ok(cut_page(list, items, self.limit()?, |last, _| key(last)))
+        self.cut_page(list, items, |last, _| key(last))
     }
 
     /// Returns the selected page of a complete list that has no sort key. The ids must be unique.
@@ -112,7 +129,37 @@ impl PageQuery {
             let start = page_break.locate(find).ok_or_else(outdated_cursor)?;
             items.drain(..start);
         }
-        Ok(cut_page(list, items, self.limit()?, |last, next| PageBreak { last: id(last), next: id(next) }))
+        self.cut_page(list, items, |last, next| PageBreak { last: id(last), next: id(next) })
+    }
+
+    /// Returns the items up to the limit. If there are more, the cursor holds the `position` between the last
+    /// item of the page and the next one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the limit is out of range.
+    pub fn cut_page<T, P: Serialize>(
+        &self,
+        list: &str,
+        mut items: Vec<T>,
+        position: impl FnOnce(&T, &T) -> P,
+    ) -> Result<Page<T>, CatalogError> {
+        let limit = self.limit()?;
+        let next_cursor = match items.get(limit - 1..) {
+            Some([last, next, ..]) => Some(self.cursor_at(list, &position(last, next))),
+            _ => None,
+        };
+        items.truncate(limit);
+        Ok(Page { data: items, next_cursor })
+    }
+
+    /// Encodes a position in a list.
+    pub fn cursor_at(&self, list: &str, position: &impl Serialize) -> String {
+        URL_SAFE_NO_PAD.encode(json!([self.full_name(list), position]).to_string())
+    }
+
+    fn full_name<'a>(&'a self, list: &'a str) -> Vec<&'a str> {
+        self.parents.iter().map(String::as_str).chain([list]).collect()
     }
 }
 
@@ -124,27 +171,6 @@ impl PageBreak {
             None => find(&self.next),
         }
     }
-}
-
-/// Returns the first `limit` items. If there are more, the cursor holds the `position` between the last item
-/// of the page and the next one.
-pub fn cut_page<T, P: Serialize>(
-    list: &str,
-    mut items: Vec<T>,
-    limit: usize,
-    position: impl FnOnce(&T, &T) -> P,
-) -> Page<T> {
-    let next_cursor = match items.get(limit.saturating_sub(1)..) {
-        Some([last, next, ..]) => Some(cursor(list, &position(last, next))),
-        _ => None,
-    };
-    items.truncate(limit);
-    Page { data: items, next_cursor }
-}
-
-/// Encodes a position in a list.
-pub fn cursor(list: &str, position: &impl Serialize) -> String {
-    URL_SAFE_NO_PAD.encode(json!([list, position]).to_string())
 }
 
 fn invalid_cursor() -> CatalogError {
@@ -162,7 +188,7 @@ mod tests {
     use super::*;
 
     fn after<T>(page: &Page<T>) -> PageQuery {
-        PageQuery { limit: Some(2), cursor: page.next_cursor.clone() }
+        PageQuery::new(Some(2), page.next_cursor.clone())
     }
 
     #[test]
@@ -195,8 +221,14 @@ mod tests {
     #[test]
     fn rejects_bad_limits_and_foreign_cursors() {
         let limits = [0, PAGE_ITEMS_MAX + 1].map(PageQuery::first);
-        let cursors = [String::new(), "20".to_owned(), cursor("other", &20), cursor("numbers", &"20")];
-        let cursors = cursors.map(|cursor| PageQuery { limit: None, cursor: Some(cursor) });
+        let cursors = [
+            String::new(),
+            "20".to_owned(),
+            PageQuery::default().cursor_at("other", &20),
+            PageQuery::default().cursor_at("numbers", &"20"),
+            PageQuery::default().within("other").cursor_at("numbers", &20),
+        ];
+        let cursors = cursors.map(|cursor| PageQuery::new(None, Some(cursor)));
         for query in limits.into_iter().chain(cursors) {
             let error = query.select_by_key("numbers", vec![10], u8::clone).unwrap_err();
             assert_eq!(error.code(), ErrorCode::Invalid, "{query:?}");

@@ -87,7 +87,7 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
         }
         Op::List { workspace, search, limit, cursor } => {
             let workspace = validate_workspace(workspace)?;
-            let page = PageQuery { limit, cursor };
+            let page = PageQuery::new(limit, cursor);
             let wanted = SearchCriteria { workspace, search, page, ..SearchCriteria::default() };
             Ok(json!(service.finder.list(&everybody, &wanted).await?))
         }
@@ -104,10 +104,11 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
             read(document, locale, ReadOp::Values(range, rendering)).await
         }
         Op::Tables { document, limit, cursor } => {
-            read(document, None, ReadOp::Tables(PageQuery { limit, cursor })).await
+            let page = PageQuery::new(limit, cursor).within(&document);
+            read(document, None, ReadOp::Tables(page)).await
         }
         Op::Records { document, table, filter, cursor, limit, rendering, locale } => {
-            let page = PageQuery { limit, cursor };
+            let page = PageQuery::new(limit, cursor).within(&document);
             read(document, locale, ReadOp::Records(table, RecordQuery { filter, page, rendering })).await
         }
         Op::Commands(CommandsRequest { document, name, envelope }) => {

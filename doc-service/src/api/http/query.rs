@@ -37,7 +37,7 @@ pub struct Paged<Q = EmptyQuery> {
 impl<Q> Paged<Q> {
     /// Returns the page and the other parameters.
     pub fn split(self) -> (PageQuery, Q) {
-        (PageQuery { limit: self.limit, cursor: self.cursor }, self.own)
+        (PageQuery::new(self.limit, self.cursor), self.own)
     }
 }
 

@@ -61,7 +61,7 @@ impl CommentContext<'_> {
         known: Option<&str>,
         (name, key): (Option<&str>, Option<&str>),
         with_places: bool,
-        page: &PageQuery,
+        page: PageQuery,
     ) -> Result<ThreadList, Problem> {
         let (service, user) = (self.replicas.service(), self.commenter(name, key));
         let comments = Comments::for_document(&service.client, self.id);
@@ -71,7 +71,7 @@ impl CommentContext<'_> {
             return Ok(ThreadList { page: Page::default(), change_token, unchanged: true });
         }
         let threads = comments.threads().await?.into_values().collect();
-        let mut page = page.select_by_key("comments", threads, sort_key)?;
+        let mut page = page.within(self.id.as_str()).select_by_key("comments", threads, sort_key)?;
         page.data = self.prepare_for(&user, page.data, with_places).await?;
         Ok(ThreadList { page, change_token, unchanged: false })
     }

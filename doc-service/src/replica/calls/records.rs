@@ -138,7 +138,7 @@ pub(super) fn list(state: &WorkbookState, table: &str, query: RecordQuery) -> Re
         rows.retain(|row| accepted.contains(row));
     }
     let total = rows.len();
-    let page = query.page.select_in_order("records", rows, |row| list.id(*row))?;
+    let page = query.page.within(table).select_in_order("records", rows, |row| list.id(*row))?;
     let mut cells = CellReader::new(&state.workbook, &values, query.rendering);
     let mut records = Vec::new();
     for row in page.data {

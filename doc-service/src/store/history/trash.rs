@@ -18,7 +18,7 @@ use shared::names::DocumentId;
 use super::upload::HistoryParts;
 use super::{HistoryStore, digest, history_dir};
 use crate::store::catalog::{CatalogError, delete_subdocuments};
-use crate::store::paging::{PageQuery, cut_page};
+use crate::store::paging::PageQuery;
 
 /// The object store directory for trash entries.
 pub const FOLDER: &str = "trash";
@@ -127,7 +127,7 @@ impl HistoryStore {
         let last: Option<String> = page.position(FOLDER)?;
         let is_older = |name: &str| last.as_deref().is_none_or(|last| name < last);
         let found = self.read_trash(is_older, is_wanted, limit + 1).await?;
-        Ok(cut_page(FOLDER, found, limit, |last, _| entry_name(last)))
+        page.cut_page(FOLDER, found, |last, _| entry_name(last))
     }
 
     async fn read_trash(

@@ -18,7 +18,7 @@ use crate::auth::Claims;
 use crate::auth::claims::TokenScope;
 use crate::store::catalog::CatalogError;
 use crate::store::comments;
-use crate::store::paging::{PageBreak, cut_page, outdated_cursor};
+use crate::store::paging::{PageBreak, outdated_cursor};
 
 /// The name of the list in cursors.
 const LIST: &str = "documents";
@@ -96,11 +96,11 @@ impl DocumentFinder {
         }
 
         let page = match is_by_time {
-            true => cut_page(LIST, listed, limit, |(last, _), _| last.clone()),
-            false => cut_page(LIST, listed, limit, |(last, _), (next, _)| PageBreak {
+            true => wanted.page.cut_page(LIST, listed, |(last, _), _| last.clone())?,
+            false => wanted.page.cut_page(LIST, listed, |(last, _), (next, _)| PageBreak {
                 last: last.id.clone(),
                 next: next.id.clone(),
-            }),
+            })?,
         };
         let mut page = page.map(|(_, summary)| summary);
         let found = page.data.iter_mut().filter(|summary| !query.is_empty() && !summary.meta.damaged);

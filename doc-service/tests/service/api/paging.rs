@@ -121,6 +121,38 @@ fn documents_are_neither_skipped_nor_repeated_when_the_list_changes() {
 }
 
 #[test]
+fn cursor_is_rejected_by_the_same_list_of_another_document_or_table() {
+    let (_stage, root) = start_fixture(&[]);
+    // Documents that are imported from the same file have the same record ids.
+    for id in ["shop", "copy"] {
+        root.request(
+            "POST /documents",
+            json!({ "kind": "sheet", "id": id, "content": "item,n\na,1\nb,2\n" }),
+        );
+        let duplicate = json!({ "do": "duplicate_sheet", "name": "Other" });
+        root.request(&format!("POST /documents/{id}/commands"), json!({ "commands": [duplicate] }));
+        for text in ["first", "second"] {
+            root.create_link(id, json!({ "role": "read" }));
+            root.name_version(id, text);
+            root.request(&format!("PUT /documents/{id}/values/Other!A2"), json!({ "values": [[text]] }));
+        }
+    }
+
+    for (own, other) in [
+        ("shop/tables/Sheet1/records", "copy/tables/Sheet1/records"),
+        ("shop/tables/Sheet1/records", "shop/tables/Other/records"),
+        ("shop/tables", "copy/tables"),
+        ("shop/links", "copy/links"),
+        ("shop/revisions", "copy/revisions"),
+    ] {
+        let first_page = root.get(&format!("/documents/{own}?limit=1"));
+        let cursor = first_page["next_cursor"].as_str().unwrap();
+        let status = |list| root.status(&format!("GET /documents/{list}?cursor={cursor}"), Value::Null);
+        assert_eq!((status(own), status(other)), (200, 400), "{other}");
+    }
+}
+
+#[test]
 fn records_continue_after_the_client_deletes_those_that_it_has_read() {
     let (_stage, root) = start_fixture(&[]);
     root.request(

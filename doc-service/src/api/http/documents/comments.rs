@@ -42,7 +42,7 @@ pub(crate) async fn list(Reader(request, query): Reader<Paged<ThreadsQuery>>) ->
     let review = comment_context(&request);
     let (page, ThreadsQuery { known, places, name, key }) = query.split();
     let with_places = places != Some(Switch::Off);
-    let list = review.list(known.as_deref(), (name.as_deref(), key.as_deref()), with_places, &page).await?;
+    let list = review.list(known.as_deref(), (name.as_deref(), key.as_deref()), with_places, page).await?;
     Ok(Json(list).into_response())
 }
 

@@ -28,5 +28,6 @@ pub(crate) struct ListQuery {
     responses((status = 200, description = "The list of conflicts.", body = ConflictList)))]
 pub(crate) async fn list(Editor(request, query): Editor<Paged<ListQuery>>) -> HttpResult {
     let (page, ListQuery { locale }) = query.split();
+    let page = page.within(request.id.as_str());
     request.read(ReadOp::Conflicts(page), locale.as_deref()).await.map(response)
 }

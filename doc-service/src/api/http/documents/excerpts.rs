@@ -61,7 +61,8 @@ pub(crate) async fn cells(reader: Reader<ExcerptQuery>, path: PathParam<RangePat
     params(DocumentPath, PageQuery),
     responses((status = 200, description = "The list of charts.", body = ChartPage)))]
 pub(crate) async fn charts(Reader(request, query): Reader<Paged>) -> HttpResult {
-    request.read(ReadOp::Charts(request.id.to_string(), query.page()), None).await.map(response)
+    let page = query.page().within(request.id.as_str());
+    request.read(ReadOp::Charts(request.id.to_string(), page), None).await.map(response)
 }
 
 /// Renders a chart.

@@ -52,7 +52,8 @@ pub(crate) struct DeleteQuery {
     params(DocumentPath, PageQuery),
     responses((status = 200, description = "The structure of the workbook.", body = WorkbookOutline)))]
 pub(crate) async fn list_tables(Reader(request, query): Reader<Paged>) -> HttpResult {
-    request.read(ReadOp::Tables(query.page()), None).await.map(response)
+    let page = query.page().within(request.id.as_str());
+    request.read(ReadOp::Tables(page), None).await.map(response)
 }
 
 /// Lists records.
@@ -68,6 +69,7 @@ pub(crate) async fn list(
     let (page, ListQuery { filter, rendering, locale }) = query.split();
     let filter = serde_json::from_str(filter.as_deref().unwrap_or("{}"))
         .map_err(|error| HttpError::bad_request(format!("the filter must be a JSON object: {error}")))?;
+    let page = page.within(request.id.as_str());
     let read = ReadOp::Records(table, RecordQuery { filter, page, rendering });
     request.read(read, locale.as_deref()).await.map(response)
 }

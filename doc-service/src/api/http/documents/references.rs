@@ -37,6 +37,7 @@ pub(crate) async fn list(Reader(request, query): Reader<Paged<ReferencesQuery>>)
     let DocumentRequest { service, claims, id, .. } = &request;
     let links = LinkFinder { finder: &service.finder, claims, document: service.info(id).await? };
     let (page, query) = query.split();
+    let page = page.within(id.as_str());
     let select = |found: Vec<Meta>| page.select_in_order("references", found, |meta| meta.id.to_string());
     let Page { data: found, next_cursor } = match query {
         ReferencesQuery { link: None, suggest: None } => {

@@ -25,7 +25,7 @@ use crate::api::http::{HttpError, HttpResult, JsonObject, PathParam, RequestBody
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::{Problem, changes, reads, versions};
 use crate::store::history::versions::{Marker, RevertedEdits};
-use crate::store::paging::{PageQuery, cut_page};
+use crate::store::paging::PageQuery;
 
 /// The revision path parameter.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -89,14 +89,14 @@ struct NamedRevision {
 pub(crate) async fn list(Editor(request, query): Editor<Paged>) -> HttpResult {
     request.record_opening().await;
     let DocumentRequest { service, claims, id, .. } = &request;
-    let page = query.page();
+    let page = query.page().within(id.as_str());
     let limit = page.limit()?;
     let before = page.log_position(LIST)?;
     let history = versions::history(service)?;
     let meta = service.info(id).await?;
     let _permit = service.acquire_work_permit(claims).await?;
     let entries = history.timeline(&meta).await?.versions(&meta, before, limit + 1, now_ms()).await?;
-    Ok(Json(cut_page(LIST, entries, limit, |last, _| last.revision.clone())).into_response())
+    Ok(Json(page.cut_page(LIST, entries, |last, _| last.revision.clone())?).into_response())
 }
 
 /// Saves the current content in the history under a name.

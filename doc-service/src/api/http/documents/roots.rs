@@ -71,7 +71,8 @@ pub async fn list(Reader(request, query): Reader<Paged>) -> HttpResult<Json<Root
     }
     let total = sizes.len();
     let roots = sizes.into_iter().map(|(name, bytes)| OtherRoot { name, bytes }).collect();
-    let page = query.page().select_by_key("roots", roots, |root| (Reverse(root.bytes), root.name.clone()))?;
+    let page = query.page().within(id.as_str());
+    let page = page.select_by_key("roots", roots, |root| (Reverse(root.bytes), root.name.clone()))?;
     Ok(Json(RootList { page, total, bytes, has_own_content }))
 }
 

@@ -18,7 +18,7 @@ use crate::api::http::{GlobalAdmin, HttpResult};
 use crate::service::Service;
 use crate::store::audit::{AuditFilter, search};
 use crate::store::catalog::CatalogError;
-use crate::store::paging::{PageQuery, cursor};
+use crate::store::paging::PageQuery;
 
 /// The name of the list in cursors.
 const LIST: &str = "audit";
@@ -54,7 +54,7 @@ pub async fn list(
     let before = page.log_position(LIST)?;
     let (data, next) =
         search(&service.client, service.history.as_deref(), &filter, before, page.limit()?).await?;
-    Ok(Json(Page { data, next_cursor: next.map(|id| cursor(LIST, &id.to_string())) }))
+    Ok(Json(Page { data, next_cursor: next.map(|id| page.cursor_at(LIST, &id.to_string())) }))
 }
 
 /// Downloads all matching entries as CSV. If reading fails halfway, the connection is closed with an error.

@@ -138,7 +138,8 @@ pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<Li
             role => links.push(ShareLink { role: role?, ..link }),
         }
     }
-    let page = query.page().select_by_key("links", links, |link| (link.created, link.id.clone()))?;
+    let page = query.page().within(id.as_str());
+    let page = page.select_by_key("links", links, |link| (link.created, link.id.clone()))?;
 
     let is_sheet = service.options(&id).await.is_ok_and(|it| it.kind == DocumentKind::Sheet);
     let hides = async {

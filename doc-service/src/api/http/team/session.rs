@@ -224,7 +224,7 @@ pub async fn list(
             })
         });
     let key = |session: &MemberSession| (Reverse(session.expires), session.id.clone());
-    let page = query.page().select_by_key("sessions", sessions.collect(), key)?;
+    let page = query.page().within(&id).select_by_key("sessions", sessions.collect(), key)?;
     Ok(Json(SessionList { page, can_sign_in }))
 }
 
