@@ -31,7 +31,7 @@ pub enum SetError {
     Unknown(String),
     /// The value was rejected.
     #[error("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}")]
-    Refused {
+    Rejected {
         /// The setting.
         name: String,
         /// The reason.
@@ -116,12 +116,14 @@ impl RawSettings {
     ///
     /// # Errors
     ///
-    /// Returns [`SetError::Unknown`] if a name is unknown, or [`SetError::Refused`] if a setting is
+    /// Returns [`SetError::Unknown`] if a name is unknown, or [`SetError::Rejected`] if a setting is
     /// immutable, is specified twice, or has an invalid value.
     pub fn with_changes(&self, pairs: &[(String, String)]) -> Result<(RawSettings, Config), SetError> {
         let mut new = self.clone();
-        let refused =
-            |name: &str, reason: &str| SetError::Refused { name: name.to_owned(), reason: reason.to_owned() };
+        let refused = |name: &str, reason: &str| SetError::Rejected {
+            name: name.to_owned(),
+            reason: reason.to_owned(),
+        };
         for (name, _) in pairs {
             names::index(name).ok_or_else(|| SetError::Unknown(name.clone()))?;
         }

@@ -130,7 +130,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Returns [`SetError::Unknown`] if a setting name is unknown, or [`SetError::Refused`] if a change is
+    /// Returns [`SetError::Unknown`] if a setting name is unknown, or [`SetError::Rejected`] if a change is
     /// not allowed or the TLS files cannot be used.
     pub fn update_settings(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
         let mut settings = self.settings.write();
@@ -138,7 +138,7 @@ impl Node {
         if let Some((name, _)) = pairs.iter().find(|(name, _)| name.starts_with("tls-")) {
             // Reload the file even if its name is unchanged.
             let refused =
-                |error: PemError| SetError::Refused { name: name.clone(), reason: error.to_string() };
+                |error: PemError| SetError::Rejected { name: name.clone(), reason: error.to_string() };
             self.tls.read(&config).map_err(refused)?;
         }
         if config.loglevel != settings.1.loglevel {

@@ -194,7 +194,7 @@ impl Execution<'_> {
                 pool::release(connection);
                 DedicatedOutcome { wrote, ..DedicatedOutcome::new(replies.last()) }
             }
-            Err(Failure::NotSent(_) | Failure::Refused(_)) => nothing,
+            Err(Failure::NotSent(_) | Failure::Rejected(_)) => nothing,
             Err(Failure::Unknown(why)) => DedicatedOutcome::error(&retry::unknown_outcome_error(&why)),
         }
     }
@@ -230,7 +230,7 @@ impl Execution<'_> {
                         Err(Failure::Unknown(why)) if writes => {
                             return Err(retry::unknown_outcome_error(&why));
                         }
-                        Err(Failure::Refused(why)) => return Err(format!("PROXYERR cluster-proxy: {why}")),
+                        Err(Failure::Rejected(why)) => return Err(format!("PROXYERR cluster-proxy: {why}")),
                         Err(Failure::NotSent(why) | Failure::Unknown(why)) => {
                             (target, hops) = (Target::default(), 0);
                             format!("UNREACHABLE cluster-proxy: the owner cannot be reached: {why}")

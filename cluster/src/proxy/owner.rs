@@ -102,7 +102,7 @@ fn check_reply(address: SocketAddr, value: Value) -> Result<Value, Failure> {
 }
 
 fn rejection(why: String) -> Failure {
-    Failure::Refused(ServerError::new(why.as_bytes()))
+    Failure::Rejected(ServerError::new(why.as_bytes()))
 }
 
 /// Waits until a node no longer owns any slots, then returns an error message after a short grace period.

@@ -167,7 +167,7 @@ impl ForwardBatch {
             Err(Failure::NotSent(why)) => self.handle_unsent(group, &why, attempt),
             // Reads are safe to retry.
             Err(Failure::Unknown(why)) if !group.writes => self.handle_unsent(group, &why, attempt),
-            Err(Failure::Refused(why)) => {
+            Err(Failure::Rejected(why)) => {
                 self.fail_group(group, &format!("PROXYERR cluster-proxy: {why}"), attempt)
             }
             Err(Failure::Unknown(why)) => self.fail_group(group, &unknown_outcome_error(&why), attempt),

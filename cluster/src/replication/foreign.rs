@@ -183,7 +183,7 @@ impl<'f> Follower<'f> {
                 let offset = offset.parse::<i64>().ok().and_then(|offset| u64::try_from(offset).ok());
                 ((*id).to_owned(), offset.ok_or(HandshakeError::Protocol)?)
             }
-            _ => return Err(HandshakeError::Refused(answer.trim_start_matches('-').to_owned()).into()),
+            _ => return Err(HandshakeError::Rejected(answer.trim_start_matches('-').to_owned()).into()),
         };
         node.replication.link.lock().state = LinkState::Sync;
         let bytes = connection.read_snapshot().await?;

@@ -23,7 +23,7 @@ pub(crate) enum HandshakeError {
     #[error("cannot be reached: {0}")]
     Io(#[from] io::Error),
     #[error("answered: {0}")]
-    Refused(String),
+    Rejected(String),
     #[error("sent an invalid reply")]
     Protocol,
     #[error("does not support the replication commands")]
@@ -43,7 +43,7 @@ pub(super) async fn foreign_handshake(
     let mut request = Vec::new();
     write::request(&mut request, &["REPLCONF", "version", "9.0.0"]);
     match exchange(&mut stream, &mut input, &request, 1).await {
-        Ok(_) | Err(HandshakeError::Refused(_)) => Ok((stream, input)),
+        Ok(_) | Err(HandshakeError::Rejected(_)) => Ok((stream, input)),
         Err(error) => Err(error),
     }
 }
@@ -52,7 +52,9 @@ impl HandshakeError {
     /// Detects an unknown-command reply.
     fn classify_replsync(self) -> HandshakeError {
         match self {
-            HandshakeError::Refused(why) if why.starts_with("ERR unknown command") => HandshakeError::Foreign,
+            HandshakeError::Rejected(why) if why.starts_with("ERR unknown command") => {
+                HandshakeError::Foreign
+            }
             other => other,
         }
     }
@@ -88,7 +90,7 @@ async fn exchange(
     let mut decoder = ReplyDecoder::new(Protocol::Resp2);
     loop {
         match decoder.next(input).map_err(|_| HandshakeError::Protocol)? {
-            Some(Value::Error(error)) => return Err(HandshakeError::Refused(error.to_string())),
+            Some(Value::Error(error)) => return Err(HandshakeError::Rejected(error.to_string())),
             Some(answer) => {
                 answers -= 1;
                 if answers == 0 {

@@ -23,7 +23,7 @@ use crate::node::stats::Counter;
 pub(super) enum CallError {
     /// The node replied with an error.
     #[error(transparent)]
-    Refused(ServerError),
+    Rejected(ServerError),
     /// The node closed the connection because it could not guarantee the result.
     #[error(
         "The outcome is unknown: the replicas did not acknowledge the request, or the primary has changed."
@@ -34,13 +34,13 @@ pub(super) enum CallError {
 impl CallError {
     /// Returns true if the command may have run despite the error.
     pub(super) fn may_have_run(&self) -> bool {
-        let CallError::Refused(error) = self else { return true };
+        let CallError::Rejected(error) = self else { return true };
         error.code() == "UNCONFIRMED"
     }
 
     /// True if a retry may succeed without operator intervention.
     pub(super) fn is_transient(&self) -> bool {
-        let CallError::Refused(error) = self else { return true };
+        let CallError::Rejected(error) = self else { return true };
         let codes = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "MOVED", "ASK", "NOREPLICAS", "UNREACHABLE"];
         // Redis defines no code for the client limit.
         codes.contains(&error.code())
@@ -66,9 +66,9 @@ impl LocalClient {
         local: SocketAddr,
         user: Option<&[u8]>,
     ) -> Result<LocalClient, CallError> {
-        if let Some(refusal) = connection::rejection_reason(node, peer) {
+        if let Some(rejection) = connection::rejection_reason(node, peer) {
             node.stats.increment(Counter::RejectedConnections, 1);
-            return Err(CallError::Refused(ServerError::new(refusal[1..].trim_ascii_end())));
+            return Err(CallError::Rejected(ServerError::new(rejection[1..].trim_ascii_end())));
         }
         let (stream, other_end) = duplex(LOCAL_CLIENT_BUFFER_BYTES);
         let mut session = Session::new(node.clients.add(peer, local, false, time::now_ms()), true);
@@ -104,7 +104,7 @@ impl LocalClient {
     pub(super) async fn read(&mut self) -> Result<Value, CallError> {
         loop {
             match self.decoder.next(&mut self.input).map_err(|_| CallError::NoReply)? {
-                Some(Value::Error(error)) => return Err(CallError::Refused(error)),
+                Some(Value::Error(error)) => return Err(CallError::Rejected(error)),
                 Some(value) => return Ok(value),
                 None => {}
             }

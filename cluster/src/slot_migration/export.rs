@@ -50,7 +50,7 @@ enum ExportError {
     #[error("the target {0}")]
     Greeting(#[from] HandshakeError),
     #[error("the target replied: {0}")]
-    Refused(String),
+    Rejected(String),
     #[error("the target sent an invalid reply")]
     Protocol,
     #[error("timed out waiting for the target")]
@@ -210,7 +210,7 @@ impl Export<'_> {
                 let bytes = self.input.split_to(end);
                 let answer = TargetFrame::decode(kind, &bytes[frame::HEADER_BYTES..]);
                 return match answer.ok_or(ExportError::Protocol)? {
-                    TargetFrame::Refused { why } => Err(ExportError::Refused(why)),
+                    TargetFrame::Rejected { why } => Err(ExportError::Rejected(why)),
                     answer => Ok(answer),
                 };
             }

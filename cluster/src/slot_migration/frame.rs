@@ -52,7 +52,7 @@ pub enum TargetFrame {
         epoch: Epoch,
     },
     /// The target rejects the slots or aborts the migration.
-    Refused {
+    Rejected {
         /// The reason.
         why: String,
     },
@@ -81,7 +81,7 @@ frames! {
     TargetFrame;
     ACK => Self::Ack {}
     TAKEN => Self::Taken { epoch }
-    REFUSED => Self::Refused { why }
+    REFUSED => Self::Rejected { why }
 }
 
 /// The rest of the frame, truncated to [`ANSWER_BYTES_MAX`].
@@ -119,7 +119,7 @@ mod tests {
         let answers = [
             TargetFrame::Ack,
             TargetFrame::Taken { epoch: Epoch(9) },
-            TargetFrame::Refused { why: "no".to_owned() },
+            TargetFrame::Rejected { why: "no".to_owned() },
         ];
         for answer in answers {
             let mut bytes = Vec::new();

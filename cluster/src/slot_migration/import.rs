@@ -108,7 +108,7 @@ pub async fn serve(
             tracing::warn!(transfer = %job.id, %error, "slot import failed");
             job.set_state_with_message(state, error.to_string());
             let mut answer = Vec::new();
-            TargetFrame::Refused { why: error.to_string() }.encode(&mut answer);
+            TargetFrame::Rejected { why: error.to_string() }.encode(&mut answer);
             // The source may have closed the connection.
             let _sent = timeout(import.repl_timeout, import.stream.write_all(&answer)).await;
         }

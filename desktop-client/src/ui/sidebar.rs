@@ -93,15 +93,16 @@ impl Sidebar {
         let scroller = scrolled(&list);
         // Stays empty until the list has loaded, since we do not yet know whether there are any documents.
         let caption = gtk::Label::builder()
-            .css_classes(["dim-label", "sidebar-words"])
+            .css_classes(["dim-label", "sidebar-message"])
             .justify(gtk::Justification::Center)
             .wrap(true)
             .vexpand(true)
             .build();
-        let not_found = gtk::Label::builder().css_classes(["dim-label", "sidebar-words"]).wrap(true).build();
+        let not_found =
+            gtk::Label::builder().css_classes(["dim-label", "sidebar-message"]).wrap(true).build();
         list.set_placeholder(Some(&not_found));
         let stack = gtk::Stack::new();
-        stack.add_named(&caption, Some("words"));
+        stack.add_named(&caption, Some("message"));
         stack.add_named(&scroller, Some("list"));
         let views: gtk::DropDown = with_accessible_name(tr("View"));
         views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, caption)| tr(caption)))));
@@ -319,7 +320,7 @@ impl Sidebar {
         self.list.invalidate_sort();
         let has_some = !self.rows.borrow().is_empty();
         self.caption.set_label(if has_some { "" } else { tr(NO_DOCUMENTS) });
-        self.stack.set_visible_child_name(if has_some { "list" } else { "words" });
+        self.stack.set_visible_child_name(if has_some { "list" } else { "message" });
         self.search.set_visible(has_some);
         let is_filtered = current_filter(&self.search, &self.views) != ListFilter::default();
         let count = if is_filtered { self.found.borrow().1.len() } else { self.recent.borrow().len() };

@@ -64,7 +64,7 @@ popover .chosen { font-weight: bold; }
 .sheet-tabs { padding: 4px 6px; }
 .sheet-tabs button { min-height: 24px; padding: 2px 12px; }
 .hosting-card { padding: 16px; }
-.sidebar-words { padding: 12px; }
+.sidebar-message { padding: 12px; }
 .sidebar-sign-in { margin: 12px; }
 .sidebar-search { margin: 6px 6px 0 6px; }
 .document-icon { color: @document_color; }

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use serde::Deserialize;
 use serde_json::json;
 
-/// A running `sight.py` script, which reads the accessibility tree of one process.
+/// A running `accessibility_tree.py` script, which reads the accessibility tree of one process.
 pub(crate) struct ScreenReader(Child);
 
 /// All widgets in a window. Includes hidden widgets, because GTK 4.8 does not mark them as hidden.
@@ -31,7 +31,9 @@ struct AccessibleNode {
 impl ScreenReader {
     pub(crate) fn start(pid: u32, bus: &str) -> ScreenReader {
         let mut python = Command::new("/usr/bin/python3");
-        python.args(["-c", include_str!("sight.py"), &pid.to_string()]).env("DBUS_SESSION_BUS_ADDRESS", bus);
+        python
+            .args(["-c", include_str!("accessibility_tree.py"), &pid.to_string()])
+            .env("DBUS_SESSION_BUS_ADDRESS", bus);
         ScreenReader(
             python.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3 is installed"),
         )

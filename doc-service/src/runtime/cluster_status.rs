@@ -158,8 +158,8 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
     Ok(nodes)
 }
 
-async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Result<String, QueryError> {
-    let answer = timeout(ANSWER_MAX, config.query_node(node, words)).await;
+async fn query_text(config: &ClientConfig, node: &Address, argv: &[&str]) -> Result<String, QueryError> {
+    let answer = timeout(ANSWER_MAX, config.query_node(node, argv)).await;
     let answer = answer
         .map_err(|_| QueryError::Unreachable(format!("{node} did not respond within {ANSWER_MAX:?}")))??;
     Ok(answer.as_str().unwrap_or_default().to_owned())

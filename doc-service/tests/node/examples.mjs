@@ -43,11 +43,11 @@ await serve({
     const [, code] = readFileSync(new URL('docs/building/http-api.md', root), 'utf8').match(/```js\n(.*?)```/s)
     assert(code.trim().split('\n').length <= 10)
     const address = `http://${NAME}:8080/api/v1/documents/handbook/events?token=${token}`
-    await ben.evaluate(`console.log = (...said) => { globalThis.said = said }\n${code.replace(/http:[^']*/, address)}`)
+    await ben.evaluate(`console.log = (...logged) => { globalThis.logged = logged }\n${code.replace(/http:[^']*/, address)}`)
   },
 
-  follows: ({ said }) => until('the follower has the text', async () => {
-    const last = await ben.evaluate('globalThis.said')
-    return JSON.stringify(last) === JSON.stringify(said) || last
+  follows: ({ logged }) => until('the follower has the text', async () => {
+    const last = await ben.evaluate('globalThis.logged')
+    return JSON.stringify(last) === JSON.stringify(logged) || last
   })
 })

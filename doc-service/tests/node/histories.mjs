@@ -116,17 +116,17 @@ function contents (type) {
     const kind = item.content.constructor.name
     if (kind === 'ContentFormat') {
       if (item.content.value === null) formats.delete(item.content.key)
-      else formats.set(item.content.key, said(item.content.value))
+      else formats.set(item.content.key, serialize(item.content.value))
       continue
     }
     // Each client cleans up redundant formatting independently, so only the effective formatting is compared.
     const look = JSON.stringify([...formats].sort())
     // If a surrogate pair is split, each client replaces both halves when it sees the split.
-    const values = kind === 'ContentString' ? [...item.content.str.replace(/[\ud800-\udfff]/g, '\ufffd')] : held(item.content, kind).map(said)
+    const values = kind === 'ContentString' ? [...item.content.str.replace(/[\ud800-\udfff]/g, '\ufffd')] : held(item.content, kind).map(serialize)
     children.push(...values.map(value => [value, look]))
   }
   const attributes = [...type._map].filter(([, item]) => !item.deleted).sort(([a], [b]) => a < b ? -1 : 1)
-    .map(([key, item]) => [key, held(item.content, item.content.constructor.name).map(said).pop()])
+    .map(([key, item]) => [key, held(item.content, item.content.constructor.name).map(serialize).pop()])
   return { name: type.nodeName ?? type.hookName ?? type.name ?? null, children, attributes }
 }
 
@@ -135,15 +135,15 @@ const held = (content, kind) => kind === 'ContentDoc'
   : content.getContent()
 
 /** Serializes a value, distinguishing BigInt from numbers, -0 from 0, undefined from null, and key orders. */
-function said (value) {
+function serialize (value) {
   if (value === undefined) return 'undefined'
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value)
   if (value === null || typeof value !== 'object') return JSON.stringify(value)
   if (value instanceof Uint8Array) return `bytes ${hex(value)}`
-  if (Array.isArray(value)) return value.map(said)
+  if (Array.isArray(value)) return value.map(serialize)
   if (value._map !== undefined) return contents(value)
-  return Object.entries(value).map(([key, value]) => [key, said(value)])
+  return Object.entries(value).map(([key, value]) => [key, serialize(value)])
 }
 
 for await (const line of readline.createInterface({ input: process.stdin })) {

@@ -33,7 +33,7 @@ pub enum InputValue {
     /// A formula, including the leading `=`. It uses cell addresses and the engine's internal sheet names.
     Formula(Arc<str>),
     /// A formula that is too long or too deeply nested for the engine.
-    Refused,
+    Rejected,
     /// A single value that could not be calculated within the limits.
     OverLimit,
     /// A formula excluded for using too much time or memory.
@@ -173,7 +173,7 @@ impl InputValue {
     pub fn is_formula(&self) -> bool {
         matches!(
             self,
-            InputValue::Formula(_) | InputValue::Refused | InputValue::OverLimit | InputValue::Excluded(_)
+            InputValue::Formula(_) | InputValue::Rejected | InputValue::OverLimit | InputValue::Excluded(_)
         )
     }
 
@@ -205,7 +205,7 @@ impl InputValue {
         if shown.strip_prefix('=') == Some(LIMIT_ERROR) {
             return InputValue::OverLimit;
         }
-        if is_within_limits(&shown) { InputValue::Formula(shown.into()) } else { InputValue::Refused }
+        if is_within_limits(&shown) { InputValue::Formula(shown.into()) } else { InputValue::Rejected }
     }
 }
 

@@ -185,7 +185,7 @@ impl IronCalc {
             InputValue::Number(number) => model.update_cell_with_number(sheet, row, col, *number),
             InputValue::Text(text) => model.update_cell_with_text(sheet, row, col, &swap(text)),
             InputValue::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
-            InputValue::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
+            InputValue::Rejected => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
             InputValue::OverLimit => self.set_uncalculated((sheet, row, col), None),
             InputValue::Excluded(formula) => self.set_uncalculated((sheet, row, col), Some(formula)),
             InputValue::Formula(formula) => self

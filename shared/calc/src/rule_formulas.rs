@@ -202,7 +202,7 @@ fn engine_input(workbook: &Workbook, values: &Values, rules: &[VisibleRule<'_>])
             for at in part.positions() {
                 copies.cells.entry((at.row as u32, at.col as u32)).or_insert_with(|| {
                     shift(formula, (at.row - range.first_row) as isize, (at.col - range.first_col) as isize)
-                        .map_or(InputValue::Refused, InputValue::formula)
+                        .map_or(InputValue::Rejected, InputValue::formula)
                 });
                 room.checked_sub(copies.cells.len())?;
             }

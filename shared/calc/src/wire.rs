@@ -30,7 +30,7 @@ mod tests {
             ".{0,9}".prop_map(|text| InputValue::Text(text.into())),
             any::<bool>().prop_map(InputValue::Bool),
             "=.{0,9}".prop_map(|text| InputValue::Formula(text.into())),
-            Just(InputValue::Refused),
+            Just(InputValue::Rejected),
             Just(InputValue::OverLimit),
             Just(InputValue::Excluded("=A1".into())),
         ]

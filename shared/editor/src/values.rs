@@ -286,7 +286,7 @@ fn check(
         CellValue::Empty => String::new(),
     };
     Some(values.validate(workbook, sheet, at, &typed))
-        .filter(|fit| *fit != ValidationResult::Refused)
+        .filter(|fit| *fit != ValidationResult::Rejected)
         .ok_or(CommandRejection::NotListed)
 }
 
@@ -330,13 +330,13 @@ mod tests {
         for (values, col, code) in
             [(json!(["a", "=1)"]), 1, "formula"), (json!(["a", "b", 3]), 2, "not_listed")]
         {
-            let refusal =
+            let rejection =
                 run(&mut document, json!({"do": "append_rows", "values": [["x"], values]})).unwrap_err();
             assert!(
-                matches!(refusal, CommandRejection::Value { at, .. } if at == Position { row: 1, col }),
-                "{refusal:?}"
+                matches!(rejection, CommandRejection::Value { at, .. } if at == Position { row: 1, col }),
+                "{rejection:?}"
             );
-            assert_eq!(refusal.code().as_str(), code);
+            assert_eq!(rejection.code().as_str(), code);
         }
         let too_wide = json!({"do": "set_values", "range": "A1:B1", "values": [[1, 2, 1]]});
         assert_eq!(run(&mut document, too_wide), Err(CommandRejection::Overflow));

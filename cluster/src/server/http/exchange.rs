@@ -129,7 +129,7 @@ impl HttpError {
 impl From<CallError> for HttpError {
     fn from(error: CallError) -> HttpError {
         let status = match &error {
-            CallError::Refused(refusal) if !error.may_have_run() => match refusal.code() {
+            CallError::Rejected(rejection) if !error.may_have_run() => match rejection.code() {
                 "WRONGTYPE" => StatusCode::CONFLICT,
                 "NOPERM" => StatusCode::FORBIDDEN,
                 "NOTFOUND" => StatusCode::NOT_FOUND,

@@ -233,7 +233,7 @@ pub struct ActiveCellContent {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ValidationView {
     /// The display text and input text of each option.
-    pub words: Vec<[String; 2]>,
+    pub options: Vec<[String; 2]>,
     /// True if other values are rejected.
     pub strict: bool,
     /// The source of the list, in the form that a user would enter it.
@@ -407,7 +407,7 @@ impl ValidationView {
         let DropdownList { items, strict, source } = offer;
         let items = items.into_iter().map(|item| [item.shown, item.typed]);
         let short = items.filter(|item| item.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
-        ValidationView { words: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
+        ValidationView { options: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
     }
 }
 

@@ -52,9 +52,9 @@ fn tiptap_example_works_end_to_end() {
     people.call("signIn", json!({ "port": port, "secret": secret }));
     people.call("type", json!({ "text": "Tea" }));
     people.call("follow", json!({ "token": reader }));
-    people.call("follows", json!({ "said": [null, "Tea"] }));
+    people.call("follows", json!({ "logged": [null, "Tea"] }));
     people.call("type", json!({ "text": " & cake" }));
-    people.call("follows", json!({ "said": ["Ana", "Tea & cake"] }));
+    people.call("follows", json!({ "logged": ["Ana", "Tea & cake"] }));
     let path = "/documents/handbook/content?as=html";
     let html = send(&stage.address(), "GET", path, &[("authorization", &format!("Bearer {reader}"))], None);
     assert_eq!(html.body.trim(), "<p>Tea &amp; cake</p>");

@@ -211,7 +211,7 @@ export type TypedCondition = { "only": Array<string> }
   | { "less": string }
   | { "between": [string, string] } | "empty" | "filled";
 
-export type ValidationView = { words: Array<[string, string]>, strict: boolean, source: string, };
+export type ValidationView = { options: Array<[string, string]>, strict: boolean, source: string, };
 
 export type VerticalAlign = "top" | "middle" | "bottom";
 

@@ -40,7 +40,7 @@ pub enum ValidationResult {
     /// The input is not in the list, but is accepted.
     Unlisted,
     /// The input is rejected.
-    Refused,
+    Rejected,
 }
 
 impl Values {
@@ -65,7 +65,7 @@ impl Values {
         match self.dropdown(workbook, sheet, at) {
             Some(offer) if !offer.items.iter().any(|word| read(&word.typed) == typed) => {
                 if offer.strict {
-                    ValidationResult::Refused
+                    ValidationResult::Rejected
                 } else {
                     ValidationResult::Unlisted
                 }
@@ -149,7 +149,7 @@ mod tests {
             ["1200", "oak", "", "=1+1"].map(|typed| fit(&document, "A2", typed)),
             [ValidationResult::Listed; 4]
         );
-        assert_eq!(fit(&document, "A10", "Oak"), ValidationResult::Refused);
+        assert_eq!(fit(&document, "A10", "Oak"), ValidationResult::Rejected);
         assert_eq!(
             [fit(&document, "B2", "no"), fit(&document, "B2", "maybe")],
             [ValidationResult::Listed, ValidationResult::Unlisted]

@@ -36,7 +36,7 @@ pub enum RichTextError {
     TooManyNodes,
     /// The update exceeds a general update limit, such as size.
     #[error("The content cannot be written: {0}.")]
-    Refused(UpdateValidationError),
+    Rejected(UpdateValidationError),
     /// The document is broken.
     #[error(transparent)]
     Broken(#[from] EnginePanic),

@@ -211,7 +211,7 @@ impl TextDocument {
             self.undo.leak();
             return Err(EnginePanic.into());
         }
-        accepted.map_err(RichTextError::Refused)?;
+        accepted.map_err(RichTextError::Rejected)?;
         // The rich text may be in the `content` root, whose blocks count toward the visible text.
         self.take_observed()?;
         Ok(Some(update))

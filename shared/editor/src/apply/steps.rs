@@ -38,7 +38,7 @@ impl Execution<'_> {
 
         let at = scope.cell(cell)?;
         let notice = match self.values.validate(scope.workbook, &self.sheet, at, &text) {
-            ValidationResult::Refused => return Err(CommandRejection::NotListed),
+            ValidationResult::Rejected => return Err(CommandRejection::NotListed),
             ValidationResult::Unlisted => Some(CommandNotice::Unlisted),
             ValidationResult::Listed => None,
         };

@@ -191,16 +191,16 @@ impl Core {
                     if asking {
                         reply.values.remove(0);
                     }
-                    let refusal = match interpret_replies(reply.values, payload.shape, &node)? {
+                    let rejection = match interpret_replies(reply.values, payload.shape, &node)? {
                         Outcome::Done(values) => {
                             return Ok(DeliveryResult { values, guard, node, connection: reply.connection });
                         }
-                        Outcome::Refused(refusal) => refusal,
+                        Outcome::Rejected(rejection) => rejection,
                     };
                     redirections += 1;
                     let at_once =
                         redirections <= REDIRECTIONS_AT_ONCE && !matches!(payload.route, Route::Node(_));
-                    match RetryDecision::classify(&refusal, &node) {
+                    match RetryDecision::classify(&rejection, &node) {
                         RetryDecision::Moved(slot, owner) => {
                             self.topology.record_owner(slot, owner);
                             if at_once {
@@ -214,9 +214,9 @@ impl Core {
                             }
                         }
                         RetryDecision::NotPrimary | RetryDecision::Later => {}
-                        RetryDecision::Final => return Err(refusal.into()),
+                        RetryDecision::Final => return Err(rejection.into()),
                     }
-                    refusal.to_string()
+                    rejection.to_string()
                 }
                 Err(Failure::NotSent(why)) => why,
                 Err(Failure::Unknown(why)) if payload.idempotent => why,
@@ -277,7 +277,7 @@ impl Drop for Core {
 enum Outcome {
     Done(Vec<Value>),
     /// The server rejected the payload, which had no effect.
-    Refused(ServerError),
+    Rejected(ServerError),
 }
 
 /// Interprets the replies to a payload.
@@ -288,7 +288,7 @@ fn interpret_replies(
 ) -> Result<Outcome, ClientError> {
     if shape != PayloadKind::Transaction {
         return Ok(match values.iter().find_map(Value::as_error) {
-            Some(error) => Outcome::Refused(error.clone()),
+            Some(error) => Outcome::Rejected(error.clone()),
             None => Outcome::Done(values),
         });
     }
@@ -304,8 +304,8 @@ fn interpret_replies(
         (Value::Error(_), Some(error)) if RetryDecision::classify(&error, node) == RetryDecision::Final => {
             Err(ClientError::Discarded(error))
         }
-        (Value::Error(_), Some(error)) => Ok(Outcome::Refused(error)),
-        (Value::Error(error), None) => Ok(Outcome::Refused(redirect::exec_abort_reason(error))),
+        (Value::Error(_), Some(error)) => Ok(Outcome::Rejected(error)),
+        (Value::Error(error), None) => Ok(Outcome::Rejected(redirect::exec_abort_reason(error))),
         (other, _) => Err(ClientError::unexpected_reply("EXEC", &other)),
     }
 }
@@ -333,9 +333,9 @@ mod tests {
     fn classifies_transaction_outcomes() {
         assert!(matches!(outcome_of(&["OK", "QUEUED", "[]"]), Ok(Outcome::Done(_))));
         let moved = outcome_of(&["OK", "-MOVED 1 h:2", "-EXECABORT no"]);
-        assert!(matches!(moved, Ok(Outcome::Refused(error)) if error.code() == "MOVED"));
+        assert!(matches!(moved, Ok(Outcome::Rejected(error)) if error.code() == "MOVED"));
         let moved = outcome_of(&["OK", "QUEUED", "-MOVED 1 h:2"]);
-        assert!(matches!(moved, Ok(Outcome::Refused(error)) if error.code() == "MOVED"));
+        assert!(matches!(moved, Ok(Outcome::Rejected(error)) if error.code() == "MOVED"));
         assert!(matches!(
             outcome_of(&["OK", "-ERR unknown command", "-EXECABORT no"]),
             Err(ClientError::Discarded(_))
@@ -345,9 +345,9 @@ mod tests {
             "QUEUED",
             "-EXECABORT Transaction discarded because of: MISCONF Errors writing",
         ]);
-        assert!(matches!(full, Ok(Outcome::Refused(error)) if error.code() == "MISCONF"));
+        assert!(matches!(full, Ok(Outcome::Rejected(error)) if error.code() == "MISCONF"));
         let loading = outcome_of(&["-LOADING", "-LOADING", "-ERR EXEC without MULTI"]);
-        assert!(matches!(loading, Ok(Outcome::Refused(error)) if error.code() == "LOADING"));
+        assert!(matches!(loading, Ok(Outcome::Rejected(error)) if error.code() == "LOADING"));
     }
 
     #[test]

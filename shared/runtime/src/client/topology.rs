@@ -168,7 +168,7 @@ async fn send_query(core: &Core, node: &Address, command: Command) -> Result<Val
     let link = core.nodes.link(node, Lane::Calls);
     match link.send(request, Instant::now() + 2 * timeout).await {
         Ok(reply) => Ok(reply.values.into_iter().next().unwrap_or(Value::Null)),
-        Err(failure @ Failure::Refused(_)) => Err(failure.into_error(node)),
+        Err(failure @ Failure::Rejected(_)) => Err(failure.into_error(node)),
         Err(failure) => Err(ClientError::Unreachable(failure.message())),
     }
 }

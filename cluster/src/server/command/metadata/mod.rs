@@ -258,7 +258,7 @@ mod tests {
         let all = read(include_str!("commands.txt")).unwrap();
         assert!(all.is_sorted_by(|a, b| a.name < b.name));
         for spec in table::all().filter(|spec| !spec.name.starts_with("test")) {
-            let facts = lookup(spec.name).unwrap_or_else(|| panic!("nothing is told of {}", spec.name));
+            let facts = lookup(spec.name).unwrap_or_else(|| panic!("no metadata for {}", spec.name));
             assert_eq!(facts.arity, i64::from(spec.arity), "{}", spec.name);
         }
         for facts in all {

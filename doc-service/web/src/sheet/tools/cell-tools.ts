@@ -150,7 +150,7 @@ export class CellTools {
     if (choices === undefined || !canWrite()) return
     const { sheet } = model.view
     const at = model.activeCell
-    const items = choices.words.map(([label, text]) => ({
+    const items = choices.options.map(([label, text]) => ({
       label,
       run: () => {
         act({ do: 'type', sheet, cell: at, text })

@@ -209,15 +209,16 @@ impl Reader<'_> {
         }
         let is_marked_code = role == ParagraphRole::Code && html.contains("<mark>");
         let starts_page = styles.property(paragraph, "pageBreakBefore").is_some_and(is_on);
-        for (at, words) in html.split(PAGE_END).enumerate() {
+        for (at, content) in html.split(PAGE_END).enumerate() {
             if at > 0 || starts_page {
                 out.add(PAGE_BREAK);
             }
             let is_numbered = item.as_ref().is_some_and(ListItem::has_meaning) && !html.contains(PAGE_END);
-            if is_blank(words) && !is_numbered && !matches!(role, ParagraphRole::Code | ParagraphRole::Rule) {
-                out.html.extend([words, if out.group == Some(ParagraphRole::Code) { "\n" } else { "" }]);
+            if is_blank(content) && !is_numbered && !matches!(role, ParagraphRole::Code | ParagraphRole::Rule)
+            {
+                out.html.extend([content, if out.group == Some(ParagraphRole::Code) { "\n" } else { "" }]);
             } else {
-                out.paragraph(words, role, item.take(), paragraph, styles);
+                out.paragraph(content, role, item.take(), paragraph, styles);
             }
         }
         out.html += &loss(LossKind::TrackedChanges, own("pPrChange").is_some());
@@ -276,7 +277,7 @@ impl Blocks {
 
     fn paragraph(
         &mut self,
-        words: &str,
+        content: &str,
         role: ParagraphRole,
         item: Option<ListItem>,
         source: &Element,
@@ -304,20 +305,20 @@ impl Blocks {
                     source.find_all("bookmarkStart").into_iter().filter_map(|it| it.attribute("name"));
                 let anchors: String =
                     bookmarks.map(|it| format!("<a name=\"{}\"></a>", escape_markup(&it))).collect();
-                self.add(&format!("<h{level}>{anchors}{label}{words}</h{level}>"));
+                self.add(&format!("<h{level}>{anchors}{label}{content}</h{level}>"));
             }
             (ParagraphRole::Contents, _) => self.close(Some(role), 0),
             (_, Some(item)) if item.is_bullet || item.number().is_some() => {
-                self.item(item, words, quote, depth)
+                self.item(item, content, quote, depth)
             }
-            (ParagraphRole::Rule, _) => self.add(&format!("{words}<hr>")),
+            (ParagraphRole::Rule, _) => self.add(&format!("{content}<hr>")),
             (ParagraphRole::Code, _) => {
                 self.close(Some(role), depth);
-                self.html += &format!("{label}{words}\n");
+                self.html += &format!("{label}{content}\n");
             }
             _ => {
                 self.close(quote, depth.max(usize::from(role == ParagraphRole::Continuation)));
-                self.html += &format!("<p>{label}{words}</p>");
+                self.html += &format!("<p>{label}{content}</p>");
             }
         }
     }
@@ -349,7 +350,7 @@ impl Blocks {
     }
 
     /// Adds a list item inside `depth` other items.
-    fn item(&mut self, item: ListItem, words: &str, group: Option<ParagraphRole>, depth: usize) {
+    fn item(&mut self, item: ListItem, content: &str, group: Option<ParagraphRole>, depth: usize) {
         let follows =
             self.lists.get(depth).is_some_and(|last| last.number() == item.number().map(|it| it - 1));
         self.close(group, depth + usize::from(follows));
@@ -360,15 +361,18 @@ impl Blocks {
         };
         // A task's checkbox is either its bullet or, in older versions of pandoc, its first character.
         let boxes = ['☐', '☑', '☒'];
-        let rest = words.strip_prefix(boxes).filter(|rest| !rest.contains(boxes));
-        if let Some(checkbox) = rest.map_or(&*item.label, |_| words).matches(boxes).next() {
+        let rest = content.strip_prefix(boxes).filter(|rest| !rest.contains(boxes));
+        if let Some(checkbox) = rest.map_or(&*item.label, |_| content).matches(boxes).next() {
             self.html +=
                 if checkbox == "☐" { "<input type=checkbox>" } else { "<input type=checkbox checked>" };
         }
         let has_meaning = item.is_bullet && item.has_meaning() && !item.label.contains(boxes);
         let label = if has_meaning { escape_markup(&item.label) + " " } else { String::new() };
-        self.html +=
-            &format!("<p>{label}{}{}</p>", rest.unwrap_or(words), loss(LossKind::Numbering, !item.is_exact));
+        self.html += &format!(
+            "<p>{label}{}{}</p>",
+            rest.unwrap_or(content),
+            loss(LossKind::Numbering, !item.is_exact)
+        );
         self.lists.push(item);
     }
 }

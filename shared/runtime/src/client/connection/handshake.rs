@@ -20,11 +20,11 @@ pub(super) async fn greet(
         hello.extend(["AUTH", user, password]);
     }
     connection.decoder.set_protocol(Protocol::Resp3);
-    let Value::Error(refusal) = connection.call(&hello, deadline).await? else { return Ok(Ok(connection)) };
+    let Value::Error(rejection) = connection.call(&hello, deadline).await? else { return Ok(Ok(connection)) };
     // Servers before version 6 lack HELLO, and some proxies support HELLO but not version 3. Error replies
     // look the same in both RESP versions.
-    if !matches!(refusal.code(), "ERR" | "NOPROTO") {
-        return Ok(Err(failure(refusal)));
+    if !matches!(rejection.code(), "ERR" | "NOPROTO") {
+        return Ok(Err(failure(rejection)));
     }
     connection.decoder.set_protocol(Protocol::Resp2);
     if let Some(password) = &config.password {
@@ -38,9 +38,9 @@ pub(super) async fn greet(
     Ok(Ok(connection))
 }
 
-fn failure(refusal: ServerError) -> Failure {
-    match refusal.code() {
-        "WRONGPASS" | "NOAUTH" | "NOPERM" | "ERR" => Failure::Refused(refusal),
-        _ => Failure::NotSent(refusal.to_string()),
+fn failure(rejection: ServerError) -> Failure {
+    match rejection.code() {
+        "WRONGPASS" | "NOAUTH" | "NOPERM" | "ERR" => Failure::Rejected(rejection),
+        _ => Failure::NotSent(rejection.to_string()),
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct Pipeline<R> {
     written: u64,
     /// The time when data was last received from the server, or when the first request after an idle period
     /// was sent.
-    last_received: Instant,
+    waiting_since: Instant,
     /// The time when data was last received from the server.
     received: Instant,
 }
@@ -70,7 +70,7 @@ impl<R: Replies> Pipeline<R> {
             in_flight: VecDeque::new(),
             queued: 0,
             written: 0,
-            last_received: Instant::now(),
+            waiting_since: Instant::now(),
             received: Instant::now(),
         }
     }
@@ -96,7 +96,7 @@ impl<R: Replies> Pipeline<R> {
         room: Option<OwnedSemaphorePermit>,
     ) {
         if self.in_flight.is_empty() {
-            self.last_received = Instant::now();
+            self.waiting_since = Instant::now();
         }
         self.in_flight.push_back(InFlight {
             missing: request.replies,
@@ -141,7 +141,7 @@ impl<R: Replies> Pipeline<R> {
                 Some(oldest) => (Some(oldest.timeout), "timed out waiting for a reply"),
                 None => (self.idle_max, "idle"),
             };
-            let deadline = timeout.map(|timeout| self.last_received + timeout);
+            let deadline = timeout.map(|timeout| self.waiting_since + timeout);
             let room = open && self.has_capacity();
             tokio::select! {
                 biased;
@@ -203,10 +203,10 @@ impl<R: Replies> Pipeline<R> {
         // have to wait for the entire unwanted reply.
         let oldest = self.in_flight.front().and_then(|oldest| oldest.answer.as_ref());
         if !oldest.is_some_and(oneshot::Sender::is_closed) {
-            self.last_received = self.received;
+            self.waiting_since = self.received;
         }
         while let Some(length) = self.connection.find_reply()? {
-            self.last_received = self.received;
+            self.waiting_since = self.received;
             let Some(oldest) = self.in_flight.front_mut() else {
                 return Err(io::Error::other("received a reply with no pending request"));
             };

@@ -76,7 +76,7 @@ pub enum Failure {
     /// The connection was lost after at least part of the request was sent.
     Unknown(String),
     /// The server rejected this client, for example because the password is wrong. Retrying will not help.
-    Refused(ServerError),
+    Rejected(ServerError),
 }
 
 impl Failure {
@@ -84,7 +84,7 @@ impl Failure {
     pub fn message(&self) -> String {
         match self {
             Failure::NotSent(why) | Failure::Unknown(why) => why.clone(),
-            Failure::Refused(error) => error.to_string(),
+            Failure::Rejected(error) => error.to_string(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Failure {
         match self {
             Failure::NotSent(why) => ClientError::Unreachable(why),
             Failure::Unknown(why) => ClientError::Unknown(why),
-            Failure::Refused(error) => ClientError::Auth { address: address.clone(), error },
+            Failure::Rejected(error) => ClientError::Auth { address: address.clone(), error },
         }
     }
 }

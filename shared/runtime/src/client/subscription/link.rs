@@ -45,7 +45,7 @@ async fn run(
     returned: mpsc::Sender<Vec<Subscriber>>,
 ) {
     let mut back = Vec::new();
-    let mut refusal = None;
+    let mut rejection = None;
     match Box::pin(core.nodes.dialer.connect(&address)).await {
         Ok(connection) => {
             let changes = core.topology.watch_changes();
@@ -64,7 +64,7 @@ async fn run(
             tracing::debug!(node = %connection.address, %why, "lost the subscription connection");
             back = connection.remove_all();
         }
-        Err(Failure::Refused(error)) => refusal = Some(error),
+        Err(Failure::Rejected(error)) => rejection = Some(error),
         Err(failure) => {
             tracing::debug!(
                 node = %address,
@@ -78,7 +78,7 @@ async fn run(
         subscriber.mark_lost();
         back.push(subscriber);
     }
-    match refusal {
+    match rejection {
         Some(error) => back.into_iter().for_each(|subscriber| subscriber.reject(error.clone())),
         None => {
             let _ = returned.send(back).await;
@@ -198,7 +198,7 @@ impl SubscriberConnection {
                 }
                 PubSubNotice::Subscribed(topic) => self.on_subscribed(&topic),
                 PubSubNotice::Unsubscribed(topic) => back.extend(self.on_unsubscribed(&topic)),
-                PubSubNotice::Refused(error) => back.extend(self.on_rejected(&error)),
+                PubSubNotice::Rejected(error) => back.extend(self.on_rejected(&error)),
                 PubSubNotice::Other => {}
             }
         }

@@ -16,7 +16,7 @@ pub(super) enum PubSubNotice {
     /// The subscription to this topic ended, at our request or because the slot moved.
     Unsubscribed(SubscriptionTopic),
     /// The server rejected a command.
-    Refused(ServerError),
+    Rejected(ServerError),
     /// A `PING` reply, or anything else unrelated to subscriptions.
     Other,
 }
@@ -24,7 +24,7 @@ pub(super) enum PubSubNotice {
 impl PubSubNotice {
     pub(super) fn parse(value: Value) -> PubSubNotice {
         let values = match value {
-            Value::Error(error) => return PubSubNotice::Refused(error),
+            Value::Error(error) => return PubSubNotice::Rejected(error),
             other => other.into_elements().unwrap_or_default(),
         };
         let mut values = values.into_iter();
