@@ -110,7 +110,7 @@ pub(super) fn outline(workbook: &Workbook, page: &PageQuery) -> Result<WorkbookO
             .filter(|list| sheet.has_header(list.range) && list.range.cell_count() > 1);
         tables.extend(sheet.tables().iter().cloned().chain(lists).map(|table| describe(sheet, table)));
     }
-    let names = workbook.names().filter(|(name, _)| workbook.table(name).is_none());
+    let names = workbook.listed_names().filter(|(name, _)| workbook.table(name).is_none());
     Ok(WorkbookOutline {
         sheets,
         page: page.select_in_order("tables", tables, |table| table.name.clone())?,

@@ -191,9 +191,13 @@ impl Workbook {
         })
     }
 
-    /// Returns the defined names as shown for editing. A table appears as its range, including headers.
+    /// Returns the defined names as shown for editing. A table appears as its range, including headers, or as
+    /// `=#REF!` if its cells were deleted.
     pub fn listed_names(&self) -> impl Iterator<Item = (&str, String)> {
         self.names().map(|(name, shown)| {
+            if shown.strip_prefix(START).is_some_and(|arguments| arguments.starts_with("#REF!")) {
+                return (name, "=#REF!".to_owned());
+            }
             let cells =
                 self.table(name).and_then(|(sheet, it)| formula::reference_to(sheet, it.range, true, true));
             (name, cells.map_or(shown, |cells| formula::to_display(&format!("={cells}"), self, None)))

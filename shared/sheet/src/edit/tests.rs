@@ -398,6 +398,17 @@ fn row_inserted_above_totals_becomes_part_of_the_table() {
 }
 
 #[test]
+fn table_on_deleted_sheet_is_listed_as_a_broken_reference() {
+    let mut fixture = Fixture::new();
+    let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
+    fixture.document.paste_text(&other, range("A1", "A1"), "Price\n1").unwrap();
+    fixture.document.define_name(&other, "Costs", "=TABLE(A1:A2,FALSE)").unwrap();
+    fixture.document.delete_sheet(&other).unwrap();
+    let names: Vec<_> = fixture.document.workbook().listed_names().collect();
+    assert_eq!(names, [("Costs", "=#REF!".to_owned())]);
+}
+
+#[test]
 fn link_on_empty_cell_shows_its_url() {
     let mut fixture = Fixture::new();
     fixture.enter("A2", "Shop");
