@@ -64,18 +64,18 @@ impl RoomRegistry {
         let is_early = |due: &str| due.parse().is_ok_and(|it| now < it && it < after(RETRY_AFTER + interval));
         let (mut commands, mut checks) = (Vec::new(), Vec::new());
         for member in &members {
-            let remove = command("SREM").arg(member);
+            let remove = move || command("SREM").arg(member);
             match member.split_once('\n').map(|(id, due)| (id.parse::<DocumentId>(), due)) {
                 None if waiting.contains(member) => {}
-                None => commands.extend([add_ticket(member, interval), remove]),
-                Some((Err(_), _)) => commands.push(remove),
+                None => commands.extend([add_ticket(member, interval), remove()]),
+                Some((Err(_), _)) => commands.push(remove()),
                 Some((_, due)) if is_early(due) => {}
                 Some((Ok(id), _)) => checks.push(async move {
                     match self.adopt(&id).await {
-                        Ok(is_done) => Vec::from_iter(is_done.then_some(remove)),
+                        Ok(is_done) => Vec::from_iter(is_done.then(remove)),
                         Err(error) => {
                             tracing::warn!(document = %id, %error, "failed to announce saved edits; will retry");
-                            vec![add_ticket(id.as_str(), RETRY_AFTER), remove]
+                            vec![add_ticket(id.as_str(), RETRY_AFTER), remove()]
                         }
                     }
                 }),

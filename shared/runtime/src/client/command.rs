@@ -21,7 +21,7 @@ pub struct Command {
     body: BytesMut,
     count: usize,
     pub(super) route: Route,
-    pub(super) idempotent: bool,
+    is_marked_idempotent: bool,
     /// How long the command can block on the server.
     pub(super) blocks: Duration,
 }
@@ -42,10 +42,15 @@ pub(crate) enum Route {
 impl Command {
     /// Creates a command with this name. Pass a subcommand as the first argument.
     pub fn new(name: &str) -> Command {
-        let (upper, body) = (name.to_ascii_uppercase(), BytesMut::with_capacity(128));
-        let idempotent = READS.binary_search(&upper.as_str()).is_ok();
-        Command { name: upper, body, count: 0, route: Route::Any, idempotent, blocks: Duration::ZERO }
-            .arg(name)
+        let command = Command {
+            name: name.to_ascii_uppercase(),
+            body: BytesMut::with_capacity(128),
+            count: 0,
+            route: Route::Any,
+            is_marked_idempotent: false,
+            blocks: Duration::ZERO,
+        };
+        command.arg(name)
     }
 
     /// Adds a key. All of a command's keys must hash to the same slot.
@@ -78,8 +83,13 @@ impl Command {
     /// commands are always treated as idempotent.
     #[must_use]
     pub fn idempotent(mut self) -> Command {
-        self.idempotent = true;
+        self.is_marked_idempotent = true;
         self
+    }
+
+    /// Returns true if the command can be resent after its reply was lost.
+    pub(super) fn is_idempotent(&self) -> bool {
+        self.is_marked_idempotent || READS.binary_search(&self.name.as_str()).is_ok()
     }
 
     /// Allows the command to block on the server for the given duration (`XREAD BLOCK`), in addition to the
@@ -202,8 +212,8 @@ mod tests {
     #[test]
     fn reads_are_idempotent_by_default() {
         assert!(READS.is_sorted());
-        assert!(Command::new("xrange").idempotent);
-        assert!(!Command::new("XADD").idempotent);
-        assert!(Command::new("XADD").idempotent().idempotent);
+        assert!(Command::new("xrange").is_idempotent());
+        assert!(!Command::new("XADD").is_idempotent());
+        assert!(Command::new("XADD").idempotent().is_idempotent());
     }
 }

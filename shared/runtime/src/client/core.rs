@@ -89,7 +89,7 @@ impl Payload {
     /// Creates a single-command payload.
     pub(crate) fn command(command: &Command) -> Payload {
         let payload = Payload::new(PayloadKind::Series, command.route.clone(), command.to_request(), 1);
-        Payload { idempotent: command.idempotent, blocks: command.blocks, ..payload }
+        Payload { idempotent: command.is_idempotent(), blocks: command.blocks, ..payload }
     }
 
     /// Wraps these commands in MULTI and EXEC, sent as one batch to the slot's owner.
@@ -100,7 +100,7 @@ impl Payload {
         write::request(&mut out, &["MULTI"]);
         commands.iter().for_each(|command| command.write_to(&mut out));
         write::request(&mut out, &["EXEC"]);
-        let idempotent = commands.iter().all(|command| command.idempotent);
+        let idempotent = commands.iter().all(Command::is_idempotent);
         Payload { idempotent, ..Payload::encoded_transaction(route, out.freeze(), commands.len() + 2) }
     }
 

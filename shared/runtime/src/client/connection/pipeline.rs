@@ -98,9 +98,11 @@ impl<R: Replies> Pipeline<R> {
         if self.in_flight.is_empty() {
             self.waiting_since = Instant::now();
         }
+        let mut replies = self.none.clone();
+        replies.reserve(request.replies);
         self.in_flight.push_back(InFlight {
             missing: request.replies,
-            replies: self.none.clone(),
+            replies,
             answer,
             start: self.queued,
             timeout: request.timeout,

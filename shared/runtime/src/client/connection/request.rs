@@ -42,6 +42,9 @@ pub trait Replies: Clone + Send + 'static {
     /// Fails if the reply is invalid.
     fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()>;
 
+    /// Prepares for this many replies, before the first one arrives.
+    fn reserve(&mut self, _replies: usize) {}
+
     /// Returns a follow-up request that the connection must send after receiving these replies. The reply to
     /// the follow-up is discarded.
     fn follow_up(&self) -> Option<Bytes> {
@@ -53,6 +56,10 @@ impl Replies for Vec<Value> {
     fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()> {
         self.push(connection.decoder.take(&mut connection.input, length).map_err(io::Error::other)?);
         Ok(())
+    }
+
+    fn reserve(&mut self, replies: usize) {
+        self.reserve_exact(replies);
     }
 }
 
