@@ -264,6 +264,6 @@ impl PendingEffects {
 
     /// Appends a request to the pending log payload.
     pub(crate) fn encode(&mut self, argv: &[&[u8]]) {
-        write::log_record(&mut self.payload, argv);
+        write::request_fast(&mut self.payload, argv);
     }
 }

@@ -46,8 +46,8 @@ pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), U
     if let KeyEntry::Str(string) = entry {
         let (key, value) = (string.key(), &*string.value());
         match entry.expiry() {
-            NEVER => write::log_record(out, &[b"SET", key, value]),
-            at => write::log_record(out, &[b"SET", key, value, b"PXAT", at.to_string().as_bytes()]),
+            NEVER => write::request_fast(out, &[b"SET", key, value]),
+            at => write::request_fast(out, &[b"SET", key, value, b"PXAT", at.to_string().as_bytes()]),
         }
         return Ok(());
     }
@@ -61,7 +61,7 @@ pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), U
 pub fn write_restore_from_dump(key: &[u8], deadline: u64, dumped: Vec<u8>, out: &mut Vec<u8>) {
     let deadline = if deadline == NEVER { 0 } else { deadline };
     let (deadline, dumped) = (deadline.to_string(), with_checksum(dumped));
-    write::log_record(out, &[b"RESTORE", key, deadline.as_bytes(), &dumped, b"REPLACE", b"ABSTTL"]);
+    write::request_fast(out, &[b"RESTORE", key, deadline.as_bytes(), &dumped, b"REPLACE", b"ABSTTL"]);
 }
 
 /// Appends a CRC-16 checksum to a dump, as required by RESTORE.

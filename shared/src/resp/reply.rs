@@ -2,9 +2,9 @@
 //!
 //! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and
 //! never rereads a byte. Then redis-protocol's `decode_range` parses the complete reply into slices of the
-//! read buffer.
+//! read buffer. On the path of a keystroke, [`ReplyDecoder::take_fast`] parses the most common types itself.
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use redis_protocol::error::RedisProtocolError;
 use redis_protocol::resp2::types::RangeFrame as Frame2;
 use redis_protocol::resp3::types::{RangeFrame as Frame3, VerbatimStringFormat};
@@ -75,18 +75,78 @@ impl ReplyDecoder {
     ///
     /// Returns [`ProtocolError`] if these bytes are not a complete, valid reply.
     pub fn take(&self, buf: &mut BytesMut, end: usize) -> Result<Value, ProtocolError> {
+        self.decode(&buf.split_to(end).freeze())
+    }
+
+    /// Returns the same as [`ReplyDecoder::take`], but faster. Only for the path of a keystroke
+    /// (`docs/decisions/resp-codec.md`).
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ProtocolError`] if these bytes are not a complete, valid reply.
+    pub fn take_fast(&self, buf: &mut BytesMut, end: usize) -> Result<Value, ProtocolError> {
+        if let Some(value) = decode_short(&buf[..end]) {
+            buf.advance(end);
+            return Ok(value);
+        }
         let bytes = buf.split_to(end).freeze();
+        match decode_common(&bytes, &mut 0) {
+            Some(value) => Ok(value),
+            None => self.decode(&bytes),
+        }
+    }
+
+    fn decode(&self, bytes: &Bytes) -> Result<Value, ProtocolError> {
         match self.protocol {
-            Protocol::Resp2 => match resp2::decode::decode_range(&bytes).map_err(decode_error)? {
-                Some((frame, _)) => Ok(from_resp2(&bytes, frame)),
+            Protocol::Resp2 => match resp2::decode::decode_range(bytes).map_err(decode_error)? {
+                Some((frame, _)) => Ok(from_resp2(bytes, frame)),
                 None => Err(length_mismatch()),
             },
-            Protocol::Resp3 => match resp3::decode::complete::decode_range(&bytes).map_err(decode_error)? {
-                Some((frame, _)) => from_resp3(&bytes, frame),
+            Protocol::Resp3 => match resp3::decode::complete::decode_range(bytes).map_err(decode_error)? {
+                Some((frame, _)) => from_resp3(bytes, frame),
                 None => Err(length_mismatch()),
             },
         }
     }
+}
+
+/// Decodes the usual replies to pipelined writes without slicing the buffer.
+fn decode_short(reply: &[u8]) -> Option<Value> {
+    match reply {
+        b"+OK\r\n" => Some(Value::Simple(Bytes::from_static(b"OK"))),
+        b"+QUEUED\r\n" => Some(Value::Simple(Bytes::from_static(b"QUEUED"))),
+        [b':', digits @ .., b'\r', b'\n'] => Some(Value::Int(str::from_utf8(digits).ok()?.parse().ok()?)),
+        _ => None,
+    }
+}
+
+/// Decodes the value at `at` and advances past it. Returns `None` if it contains an uncommon type. The scan
+/// has already verified the framing and limited the nesting.
+fn decode_common(reply: &Bytes, at: &mut usize) -> Option<Value> {
+    let rest = reply.get(*at..)?;
+    let line_length = rest.iter().position(|&byte| byte == b'\r')? + 2;
+    let line = rest.get(..line_length)?;
+    *at += line_length;
+
+    let [kind @ (b'$' | b'*' | b'>' | b'%'), digits @ .., _, _] = line else {
+        return if line == b"_\r\n" { Some(Value::Null) } else { decode_short(line) };
+    };
+    let count = str::from_utf8(digits).ok()?.parse().ok().filter(|count| *count <= rest.len())?;
+    if *kind == b'$' {
+        let payload = reply.get(*at..*at + count)?;
+        *at += count + 2;
+        return Some(Value::Bulk(reply.slice_ref(payload)));
+    }
+    if *kind == b'%' {
+        let pairs = (0..count).map(|_| Some((decode_common(reply, at)?, decode_common(reply, at)?)));
+        return pairs.collect::<Option<_>>().map(Value::Map);
+    }
+
+    let mut values = Vec::with_capacity(count);
+    for _ in 0..count {
+        values.push(decode_common(reply, at)?);
+    }
+    Some(if *kind == b'*' { Value::Array(values) } else { Value::Push(values) })
 }
 
 fn decode_error(error: RedisProtocolError) -> ProtocolError {
@@ -153,12 +213,16 @@ fn from_resp3(bytes: &Bytes, frame: Frame3) -> Result<Value, ProtocolError> {
 mod tests {
     use super::*;
 
+    /// Also checks that the fast path agrees with redis-protocol.
     fn decode_all(protocol: Protocol, bytes: &[u8]) -> Result<Vec<Value>, ProtocolError> {
         let mut decoder = ReplyDecoder::new(protocol);
         let mut buf = BytesMut::from(bytes);
         let mut values = Vec::new();
-        while let Some(value) = decoder.next(&mut buf)? {
-            values.push(value);
+        while let Some(end) = decoder.find(&buf)? {
+            let fast = decoder.take_fast(&mut buf.clone(), end);
+            let value = decoder.take(&mut buf, end);
+            assert_eq!(fast.as_ref().ok(), value.as_ref().ok());
+            values.push(value?);
         }
         Ok(values)
     }

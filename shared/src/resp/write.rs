@@ -8,8 +8,8 @@
 //! - a boolean as 1 or 0
 //!
 //! Requests and most scalar types are encoded by redis-protocol. Our own code writes what that crate cannot
-//! express, and the bulk strings and integers that the node sends in large numbers
-//! (`docs/decisions/resp-codec.md`).
+//! express, the bulk strings and integers that the node sends in large numbers, and the requests of a
+//! keystroke (`docs/decisions/resp-codec.md`).
 
 use bytes::BufMut;
 use redis_protocol::resp2::types::BorrowedFrame as Frame2;
@@ -142,13 +142,8 @@ pub fn request<B: Buffer, A: AsRef<[u8]>>(out: &mut B, args: &[A]) {
     encode_resp2(out, &Frame2::Array(&frames));
 }
 
-/// Writes one argument of a request that is built incrementally.
-pub fn argument<B: Buffer>(out: &mut B, bytes: &[u8]) {
-    encode_resp2(out, &Frame2::BulkString(bytes));
-}
-
-/// Writes the same bytes as [`request`], but faster. The node uses it for the writes that it logs.
-pub fn log_record<B: BufMut>(out: &mut B, args: &[&[u8]]) {
+/// Writes the same bytes as [`request`], but faster. Only for the paths of a keystroke and a `SET`.
+pub fn request_fast<B: BufMut>(out: &mut B, args: &[&[u8]]) {
     array(out, args.len());
     for arg in args {
         bulk(out, arg);
@@ -268,14 +263,14 @@ mod tests {
     }
 
     #[test]
-    fn log_record_is_identical_to_request() {
+    fn fast_request_is_identical_to_request() {
         for length in [0, 1, 9, 10, 99, 100, 999, 1_000, 12_345, 1_000_000] {
             let args: [&[u8]; 2] = [b"ECHO", &vec![b'x'; length]];
-            let mut as_request = b"earlier output".to_vec();
-            let mut as_record = as_request.clone();
-            request(&mut as_request, &args);
-            log_record(&mut as_record, &args);
-            assert!(as_request == as_record, "{length} bytes");
+            let mut reference = b"earlier output".to_vec();
+            let mut fast = reference.clone();
+            request(&mut reference, &args);
+            request_fast(&mut fast, &args);
+            assert!(reference == fast, "{length} bytes");
         }
     }
 }

@@ -68,7 +68,7 @@ impl Command {
     /// Adds an argument that is not a key.
     #[must_use]
     pub fn arg(mut self, arg: impl AsRef<[u8]>) -> Command {
-        write::argument(&mut self.body, arg.as_ref());
+        write::bulk(&mut self.body, arg.as_ref());
         self.count += 1;
         self
     }

@@ -97,9 +97,9 @@ impl Payload {
         const FRAME_BYTES: usize = 64;
         let bytes = commands.iter().map(Command::request_bytes).sum::<usize>() + FRAME_BYTES;
         let mut out = BytesMut::with_capacity(bytes);
-        write::request(&mut out, &["MULTI"]);
+        write::request_fast(&mut out, &[b"MULTI"]);
         commands.iter().for_each(|command| command.write_to(&mut out));
-        write::request(&mut out, &["EXEC"]);
+        write::request_fast(&mut out, &[b"EXEC"]);
         let idempotent = commands.iter().all(Command::is_idempotent);
         Payload { idempotent, ..Payload::encoded_transaction(route, out.freeze(), commands.len() + 2) }
     }

@@ -84,7 +84,9 @@ fn replies(bytes: &[u8], cuts: &[usize], protocol: Protocol) -> (Vec<Value>, Opt
     for piece in chunk_ranges(bytes, cuts) {
         buf.extend_from_slice(&bytes[piece]);
         loop {
-            match decoder.next(&mut buf) {
+            // This covers both decoders, because the fast one leaves uncommon types to the other.
+            let found = decoder.find(&buf);
+            match found.and_then(|end| end.map(|end| decoder.take_fast(&mut buf, end)).transpose()) {
                 Err(error) => return (values, Some(error)),
                 Ok(None) => break,
                 Ok(Some(value)) => values.push(value),

@@ -54,7 +54,7 @@ pub trait Replies: Clone + Send + 'static {
 
 impl Replies for Vec<Value> {
     fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()> {
-        self.push(connection.decoder.take(&mut connection.input, length).map_err(io::Error::other)?);
+        self.push(connection.decoder.take_fast(&mut connection.input, length).map_err(io::Error::other)?);
         Ok(())
     }
 

@@ -181,10 +181,10 @@ pub(super) fn write_edit(out: &mut BytesMut, UnsavedEdit { document, update, aut
     let add: [&[u8]; 7] =
         [b"XADD", log.as_bytes(), b"*", UPDATE_FIELD.as_bytes(), update, AUTHOR_FIELD.as_bytes(), author];
 
-    write::request(out, &["MULTI"]);
-    write::request(out, if author.is_empty() { &add[..5] } else { &add[..] });
-    write::request(out, &[b"SPUBLISH", channel.as_bytes(), &encode_with_author(update, author)]);
-    write::request(out, &["EXEC"]);
+    write::request_fast(out, &[b"MULTI"]);
+    write::request_fast(out, if author.is_empty() { &add[..5] } else { &add[..] });
+    write::request_fast(out, &[b"SPUBLISH", channel.as_bytes(), &encode_with_author(update, author)]);
+    write::request_fast(out, &[b"EXEC"]);
 }
 
 /// Reads the log position from the results of an edit's transaction.

@@ -186,9 +186,11 @@ impl SubscriberConnection {
         self.last_received = Instant::now();
         self.pinged = false;
         let mut back = Vec::new();
-        while let Some(value) =
-            self.connection.decoder.next(&mut self.connection.input).map_err(io::Error::other)?
+        while let Some(length) =
+            self.connection.decoder.find(&self.connection.input).map_err(io::Error::other)?
         {
+            let RespConnection { decoder, input, .. } = &mut self.connection;
+            let value = decoder.take_fast(input, length).map_err(io::Error::other)?;
             match PubSubNotice::parse(value) {
                 PubSubNotice::Message { topic, channel, payload } => {
                     let (channel, payload) = (detach_from_buffer(channel), detach_from_buffer(payload));
