@@ -2,7 +2,7 @@
 //!
 //! A cursor is base64url JSON with the name of the list and a position in it. The position is the sort key of
 //! the last item. If the list has no sort key, it is the ids of the items on both sides of the page break.
-//! The name of a nested list starts with its parents, such as the document and the table of a list of records.
+//! The name of a nested list starts with its parents, such as the document and the table for records.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
