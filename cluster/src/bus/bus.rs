@@ -53,6 +53,7 @@ fn settings(config: &Config) -> EngineSettings {
         replica_no_failover: config.cluster_replica_no_failover,
         allow_replica_migration: config.cluster_allow_replica_migration,
         migration_barrier: config.cluster_migration_barrier,
+        min_in_sync_copies: config.cluster_min_in_sync_copies,
     }
 }
 
@@ -266,9 +267,23 @@ impl Bus {
 
     /// Time until the next tick.
     pub(super) fn time_until_tick(&self) -> Duration {
+        if self.is_alone() {
+            return super::until_next_second();
+        }
         let ms =
             self.read(|engine| if engine.needs_fast_ticks() { HURRIED_TICK_MS } else { engine.tick_ms() });
         Duration::from_millis(ms)
+    }
+
+    /// Returns true if this node is a working cluster on its own, and no other node is connecting to it.
+    pub fn is_alone(&self) -> bool {
+        let has_no_peers = self.read(|engine| engine.is_up() && engine.topology().peers().next().is_none());
+        has_no_peers && self.incoming_count() == 0
+    }
+
+    /// Makes the driver tick now.
+    pub(super) fn request_tick(&self) {
+        self.dial_wanted.notify_one();
     }
 
     /// Applies new settings (CONFIG SET).

@@ -80,7 +80,11 @@ async fn accept(bus: Arc<Bus>, listener: TcpListener) {
             Ok((stream, peer)) => {
                 let bus = Arc::clone(&bus);
                 links.spawn(async move {
+                    let was_alone = bus.is_alone();
                     let link = bus.links.add_incoming(time::now_ms());
+                    if was_alone {
+                        bus.request_tick();
+                    }
                     match bus.negotiate_encryption(stream).await {
                         Ok(stream) => connection::serve_incoming(&bus, &link, stream).await,
                         Err(error) => {

@@ -13,13 +13,10 @@ use shared::node_id::NodeId;
 use super::bus::Bus;
 use crate::topology::{Address, Hostname};
 
-/// Interval between rounds of hostname lookups.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-
 /// Timeout for resolving a name and connecting.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
-/// Continuously probes the cluster members that this node is not connected to.
+/// Probes the cluster members that this node is not connected to, once per second.
 pub(super) async fn run(bus: Arc<Bus>) {
     // The topology drops an address and its ports when a different node responds there.
     let mut last_known: BTreeMap<NodeId, Address> = BTreeMap::new();
@@ -36,7 +33,7 @@ pub(super) async fn run(bus: Arc<Bus>) {
         });
         let looks = lost.iter().map(|(id, hostname, old)| probe_hostname(&bus, *id, hostname, *old));
         join_all(looks.map(|look| time::timeout(PROBE_MAX, look))).await;
-        time::sleep(LOOK_EVERY).await;
+        time::sleep(super::until_next_second()).await;
     }
 }
 

@@ -35,3 +35,11 @@ pub use bus::{Bus, StartError};
 pub use host::BusHost;
 pub use packet::{Packet, PacketError};
 pub use ports::{Ports, port};
+
+/// Returns the time until the next whole second. Tasks that run once per second use it to wake up together.
+pub(crate) fn until_next_second() -> std::time::Duration {
+    // A timer that fires slightly early must not be followed by another one for the same second.
+    const EARLY_MS: u64 = 20;
+    let now_ms = rustidocs_runtime::time::now_ms();
+    std::time::Duration::from_millis((now_ms + EARLY_MS) / 1_000 * 1_000 + 1_000 - now_ms)
+}

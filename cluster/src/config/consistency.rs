@@ -16,6 +16,11 @@ pub enum Consistency {
 }
 
 impl Consistency {
+    /// The reason a standalone node rejects the stronger levels. It has no control over which replica
+    /// Sentinel or an operator promotes.
+    pub const NEEDS_CLUSTER: &str = "QUORUM and ALL require cluster mode, because a standalone node cannot \
+        prevent the promotion of a stale replica. Use WAITAOF or appendfsync always instead";
+
     /// Parses a name, ignoring case.
     pub fn parse(name: &[u8]) -> Option<Consistency> {
         let all = [Consistency::One, Consistency::Quorum, Consistency::All];

@@ -12,6 +12,8 @@ pub enum SettingKind {
     /// A size in bytes with an optional unit (`1k` = 1000, `1kb` = 1024), which must not exceed the given
     /// maximum.
     Memory(u64),
+    /// A size in bytes as for [`SettingKind::Memory`], or `auto`.
+    MemoryOrAuto,
     /// One of a fixed set of values.
     OneOf(&'static [&'static str]),
     /// A single string.
@@ -69,6 +71,8 @@ impl SettingKind {
                 Some(_) => Err(format!("argument must be between 0 and {high} inclusive")),
                 None => Err("argument must be a memory value".into()),
             },
+            SettingKind::MemoryOrAuto if word.eq_ignore_ascii_case("auto") => Ok("auto".to_owned()),
+            SettingKind::MemoryOrAuto => SettingKind::Memory(i64::MAX as u64).canonicalize_word(word),
             SettingKind::OneOf(names) => {
                 let lower = word.to_ascii_lowercase();
                 let known = names.contains(&lower.as_str());

@@ -12,10 +12,13 @@
 //! - `enable-debug-command`: DEBUG is safe to enable on this server.
 //! - Unsupported settings that redis-server enables by default.
 
+use shared::limits::IN_SYNC_COPIES_MAX;
+
 use shared::limits::BULK_BYTES_MAX;
 
 use super::kind::SettingKind::{
-    self, Bool, Events, Int, List, Memory, OneOf, OutputLimits, Percentages, Permissions, Save, Text,
+    self, Bool, Events, Int, List, Memory, MemoryOrAuto, OneOf, OutputLimits, Percentages, Permissions, Save,
+    Text,
 };
 use crate::keyspace::database::Database;
 
@@ -155,6 +158,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-link-sendbuf-limit", Memory(i64::MAX as u64), "0", Live, Tuning("the send buffer for each peer has a fixed limit")),
     SettingSpec("cluster-manual-failover-timeout", Int(1, I32), "5000", Live, Idle("a manual failover has a fixed timeout")),
     SettingSpec("cluster-migration-barrier", Int(0, I32), "1", Live, Works),
+    SettingSpec("cluster-min-in-sync-copies", Int(1, IN_SYNC_COPIES_MAX as i64), "1", Live, Works),
     SettingSpec("cluster-node-timeout", Int(0, i64::MAX), "15000", Live, Works),
     SettingSpec("cluster-port", Int(0, 65_535), "0", Start, Works),
     SettingSpec("cluster-preferred-endpoint-type", OneOf(&["ip", "hostname", "unknown-endpoint"]), "ip", Live, Works),
@@ -166,7 +170,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-slot-migration-log-max-len", Int(0, I32), "1000", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-migration-write-pause-timeout", Int(0, I32), "10000", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-stats-enabled", Bool, "no", Live, Idle("CLUSTER SLOT-STATS only reports key counts; use HOTKEYS to find hot keys")),
-    SettingSpec("cold-values-threshold", Memory(i64::MAX as u64), "67108864", Live, Works),
+    SettingSpec("cold-values-threshold", MemoryOrAuto, "auto", Live, Works),
     SettingSpec("commandlog-large-reply-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-large-request-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-reply-larger-than", Int(-1, i64::MAX), "1048576", Live, Works),

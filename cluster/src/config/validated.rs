@@ -161,6 +161,8 @@ pub struct Config {
     pub cluster_allow_replica_migration: bool,
     /// Minimum number of replicas that a primary must retain for this replica to migrate away from it.
     pub cluster_migration_barrier: usize,
+    /// Minimum number of nodes, including the primary, that must persist a write before it counts as saved.
+    pub cluster_min_in_sync_copies: usize,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,
     /// Whether to forward a command to the slot's owner when the slot belongs to another node.
@@ -205,8 +207,9 @@ pub struct Config {
     pub maxmemory_policy: EvictionPolicy,
     /// Minimum string size for compression, in bytes; [`usize::MAX`] if disabled.
     pub compress_from_bytes: usize,
-    /// Dataset size in bytes above which unused large strings move to disk; 0 means never.
-    pub cold_values_threshold: usize,
+    /// Dataset size in bytes above which unused large strings move to disk; 0 means never. `None` follows
+    /// the available memory.
+    pub cold_values_threshold: Option<usize>,
     /// Keys sampled per eviction.
     pub maxmemory_samples: usize,
     /// LFU log factor. Higher values make the counter grow more slowly.
@@ -325,6 +328,9 @@ impl Config {
         if consistency != Consistency::One && !yes("appendonly") {
             return Err(("consistency", "persistence is disabled: appendonly must be yes".into()));
         }
+        if consistency != Consistency::One && !yes("cluster-enabled") {
+            return Err(("consistency", Consistency::NEEDS_CLUSTER.into()));
+        }
         let tls = TlsConfig::from_settings(settings)?;
         let first = if tls.cluster || port("port") == 0 { "tls-port" } else { "port" };
         if yes("cluster-enabled") && port("cluster-port") == 0 && port(first) > PORT_WITH_BUS_MAX {
@@ -374,6 +380,7 @@ impl Config {
             cluster_replica_no_failover: yes("cluster-replica-no-failover"),
             cluster_allow_replica_migration: yes("cluster-allow-replica-migration"),
             cluster_migration_barrier: size("cluster-migration-barrier"),
+            cluster_min_in_sync_copies: size("cluster-min-in-sync-copies"),
             cluster_allow_reads_when_down: yes("cluster-allow-reads-when-down"),
             cluster_allow_pubsubshard_when_down: yes("cluster-allow-pubsubshard-when-down"),
             cluster_proxy: yes("cluster-proxy") && yes("cluster-enabled"),
@@ -404,7 +411,7 @@ impl Config {
             compress_from_bytes: Some(size("compression-threshold"))
                 .filter(|bytes| *bytes > 0)
                 .unwrap_or(usize::MAX),
-            cold_values_threshold: size("cold-values-threshold"),
+            cold_values_threshold: text("cold-values-threshold").parse().ok(),
             maxmemory_samples: size("maxmemory-samples").clamp(1, 64),
             lfu_log_factor: number("lfu-log-factor") as u32,
             lfu_decay_min: number("lfu-decay-time") as u32,

@@ -44,6 +44,8 @@ pub struct EngineSettings {
     /// Minimum number of replicas that a primary must retain when one migrates away
     /// (`cluster-migration-barrier`).
     pub migration_barrier: usize,
+    /// Minimum size of the in-sync set, including the primary (`cluster-min-in-sync-copies`).
+    pub min_in_sync_copies: usize,
 }
 
 /// The engine state of one node. The engine is deterministic: the same events, timestamps and random numbers

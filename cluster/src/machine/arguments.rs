@@ -1,9 +1,9 @@
-//! Parses the arguments of the `machine` subcommand into settings for the machine's two nodes.
+//! Parses the arguments of the `machine` subcommand into settings for the machine's nodes.
 
 use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::client::Address;
-use shared::limits::MACHINE_NODES;
+use shared::limits::{MACHINE_NODES, SAVED_COPIES_MIN};
 
 use crate::config::{RawSettings, directives};
 use crate::rebalance::arguments::parse_address;
@@ -12,7 +12,7 @@ use crate::rebalance::arguments::parse_address;
 pub const USAGE: &str = "\
 usage: rustidocs-node machine FILE.conf --name HOST --port 7000 --dir DIR --seed HOST:PORT…
 
-Runs this machine's two nodes in a cluster that assigns slots and replicas automatically.
+Runs this machine's three nodes in a cluster that assigns slots and replicas automatically.
 `rustidocs-server --machine` runs this command with a FILE.conf that sets the password and certificates.
 New nodes contact the seeds. The first seed's machine creates the cluster if no other seed has one.";
 
@@ -56,6 +56,7 @@ impl MachineArgs {
 fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSettings, String> {
     let port = port.to_string();
     let dir = dir.join(&port);
+    let min_copies = SAVED_COPIES_MIN.to_string();
     let own = [
         ["--dir", dir.to_str().ok_or("--dir is not valid UTF-8")?],
         ["--port", "0"],
@@ -67,6 +68,8 @@ fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSet
         ["--cluster-announce-hostname", name],
         // Replica migration is not machine-aware and would conflict with the planned replica placement.
         ["--cluster-allow-replica-migration", "no"],
+        // The reconciler lowers this if the cluster turns out to be smaller.
+        ["--cluster-min-in-sync-copies", &min_copies],
     ];
     let arguments = std::iter::once(file).chain(own.into_iter().flatten()).map(str::to_owned);
     directives::load(arguments).map_err(|error| error.to_string())

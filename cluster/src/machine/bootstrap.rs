@@ -13,7 +13,7 @@ use crate::topology::{Member, Topology};
 /// Timeout for resolving and connecting to a seed.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
-/// Ensures that both of this machine's nodes belong to a cluster. Returns true if no action was needed.
+/// Ensures that all of this machine's nodes belong to a cluster. Returns true if no action was needed.
 ///
 /// # Errors
 /// Fails if no seed responds, no seed belongs to a cluster yet, or a node rejects a command. The error
@@ -23,7 +23,7 @@ pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<b
     let Some(member) = own.iter().find(sees_slots) else {
         return join_or_bootstrap(own, arguments).await.map(|()| false);
     };
-    // An isolated or reset node joins the cluster of the other node on this machine. The two must not connect
+    // An isolated or reset node joins the cluster of another node on this machine. The two must not connect
     // over loopback, or one of them would adopt the loopback address as its own.
     let Some(peer) = member.bus.read(|engine| remote_node_address(engine.topology())) else {
         return Ok(true);

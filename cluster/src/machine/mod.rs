@@ -1,9 +1,9 @@
-//! `rustidocs-node machine`: runs one machine's two nodes in a self-organizing cluster.
+//! `rustidocs-node machine`: runs one machine's nodes in a self-organizing cluster.
 //!
-//! With three or more machines, each machine hosts two nodes: a primary that owns an equal share of the
-//! slots, and a replica of another machine's primary. If any one machine fails, the remaining machines still
-//! have all the data and a majority of the primaries. With two machines, neither can form a majority on its
-//! own, so one owns all slots and the other hosts a replica.
+//! With three or more machines, each machine hosts three nodes: a primary that owns an equal share of the
+//! slots, and replicas of two other machines' primaries. If any one machine fails, the remaining machines
+//! still have two copies of all data and a majority of the primaries. With two machines, neither can form a
+//! majority on its own, so one owns all slots and the other hosts a replica.
 //!
 //! There is no coordinator. Every machine derives the same next step from gossip, and the affected machine
 //! executes it with a regular `CLUSTER` command. A machine is identified by the hostname its nodes announce.

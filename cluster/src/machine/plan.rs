@@ -2,13 +2,13 @@
 //! arrive at the same step.
 //!
 //! On each machine that stays in the cluster, one node is the designated primary (`keepers`), whether or not
-//! it has been promoted yet. The machine's other node is reserved for use as a replica. With fewer than three
-//! machines, there is only one designated primary.
+//! it has been promoted yet. The machine's other nodes are reserved for use as replicas. With fewer than
+//! three machines, there is only one designated primary.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::limits::MACHINES_FOR_FAILOVER;
+use shared::limits::{MACHINES_FOR_FAILOVER, SHARD_COPIES};
 use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
@@ -70,6 +70,7 @@ pub fn next(peers: &[Peer]) -> Option<LayoutStep> {
         .plan_takeover()
         .or_else(|| layout.plan_replica_assignment())
         .or_else(|| layout.plan_replica_detach())
+        .or_else(|| layout.plan_replica_loan())
         .or_else(|| layout.plan_rebalance())
 }
 
@@ -121,19 +122,49 @@ impl<'p> Layout<'p> {
         self.keepers.iter().copied().filter(|keeper| keeper.primary.is_none())
     }
 
-    /// Counts a primary's replicas that are on other machines and will remain replicas.
-    fn remote_replica_count(&self, primary: &Peer) -> usize {
-        let is_copy = |it: &&Peer| it.primary == Some(primary.id) && it.machine != primary.machine;
-        self.remaining_peers().filter(is_copy).filter(|it| !self.is_designated_primary(it)).count()
+    /// Returns the number of replicas that each primary should have.
+    fn wanted_replicas(&self) -> usize {
+        self.machines.len().min(SHARD_COPIES).saturating_sub(1)
     }
 
-    /// True if the node is not needed in its current role.
-    fn is_spare(&self, peer: &Peer) -> bool {
-        !self.is_designated_primary(peer)
-            && self.primary_of(peer).map_or(peer.slots.is_empty(), |primary| {
-                let is_idle = primary.slots.is_empty() && !self.is_designated_primary(primary);
-                is_idle || primary.machine == peer.machine || self.remote_replica_count(primary) > 1
-            })
+    /// Returns a primary's replicas that will remain replicas, at most one for each of the other machines.
+    fn remote_replicas(&self, primary: &Peer) -> Vec<&'p Peer> {
+        let mut machines = BTreeSet::from([primary.machine.as_str()]);
+        self.remaining_peers()
+            .filter(|peer| peer.primary == Some(primary.id) && !self.is_designated_primary(peer))
+            .filter(|replica| machines.insert(&replica.machine))
+            .collect()
+    }
+
+    /// True if a machine hosts this primary or one of its replicas.
+    fn has_copy(&self, machine: &str, primary: &Peer) -> bool {
+        let is_copy = |peer: &Peer| peer.id == primary.id || peer.primary == Some(primary.id);
+        self.peers.iter().any(|peer| peer.machine == machine && is_copy(peer))
+    }
+
+    /// True if a primary owns slots, or is going to.
+    fn is_in_use(&self, primary: &Peer) -> bool {
+        !primary.slots.is_empty() || self.is_designated_primary(primary)
+    }
+
+    /// Returns the nodes that can be reassigned, provided that each primary keeps this many replicas.
+    fn spares(&self, replicas_kept: usize) -> Vec<&'p Peer> {
+        let is_spare = |peer: &&Peer| match self.primary_of(peer) {
+            Some(primary) => {
+                let replicas = self.remote_replicas(primary);
+                let is_counted = replicas.iter().any(|replica| replica.id == peer.id);
+                !self.is_in_use(primary) || !is_counted || replicas.len() > replicas_kept
+            }
+            // Reassigning a primary would also reassign its replicas, whichever machines they are on.
+            None => peer.slots.is_empty() && !self.remaining_peers().any(|it| it.primary == Some(peer.id)),
+        };
+        self.remaining_peers().filter(|peer| !self.is_designated_primary(peer)).filter(is_spare).collect()
+    }
+
+    /// Assigns one of the spare nodes to a primary. Its machine must not have a copy of that shard yet.
+    fn assign(&self, spares: &[&Peer], primary: &Peer) -> Option<LayoutStep> {
+        let spare = spares.iter().find(|spare| !self.has_copy(&spare.machine, primary))?;
+        Some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
     }
 
     /// Plans a chain of takeovers that moves a primary role from a machine with too many primaries to a
@@ -162,25 +193,20 @@ impl<'p> Layout<'p> {
         }
     }
 
-    /// Assigns a replica to a designated primary. The replica must be on a different machine.
+    /// Assigns a replica to a designated primary that has too few.
     fn plan_replica_assignment(&self) -> Option<LayoutStep> {
-        let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
-        let lacking = || self.primaries().filter(|keeper| self.remote_replica_count(keeper) == 0);
-        let direct = lacking().find_map(|keeper| {
-            // Prefer a node that is already a replica, because reassigning a primary also reassigns its
-            // replicas.
-            let spare =
-                spares().filter(|it| it.machine != keeper.machine).min_by_key(|it| it.primary.is_none());
-            Some((spare?, keeper))
-        });
-        // The only spare node is on the same machine, so use it to free up a replica of another primary.
-        let (spare, primary) = direct.or_else(|| {
-            let spare = lacking().find_map(|keeper| spares().find(|it| it.machine == keeper.machine))?;
-            let others = self.primaries().filter(|it| it.machine != spare.machine);
-            Some((spare, others.min_by_key(|it| it.slots.len())?))
-        })?;
-        (spare.primary != Some(primary.id))
-            .then_some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
+        let wanted = self.wanted_replicas();
+        let spares = self.spares(wanted.max(1));
+        let lacking = || self.primaries().filter(|keeper| self.remote_replicas(keeper).len() < wanted);
+        if let Some(step) = lacking().find_map(|keeper| self.assign(&spares, keeper)) {
+            return Some(step);
+        }
+
+        // All spare nodes are on machines that already have a copy. Give one to another primary, which can
+        // then spare a replica on a suitable machine.
+        let is_suitable = |replica: &&Peer| lacking().any(|keeper| !self.has_copy(&replica.machine, keeper));
+        let can_trade = |other: &&Peer| self.remote_replicas(other).iter().any(is_suitable);
+        self.primaries().filter(can_trade).find_map(|other| self.assign(&spares, other))
     }
 
     /// Detaches a replica if it is a designated primary, or if its current primary is being retired.
@@ -189,11 +215,23 @@ impl<'p> Layout<'p> {
         let is_needed = self.primaries().next().is_none();
         let is_free = |replica: &&Peer| {
             self.primary_of(replica).is_some_and(|primary| match self.is_designated_primary(replica) {
-                true => primary.slots.is_empty() || self.remote_replica_count(primary) > 0 || is_needed,
-                false => primary.slots.is_empty() && !self.is_designated_primary(primary),
+                true => primary.slots.is_empty() || !self.remote_replicas(primary).is_empty() || is_needed,
+                false => !self.is_in_use(primary),
             })
         };
         self.remaining_peers().find(is_free).map(|replica| LayoutStep::Release(replica.id))
+    }
+
+    /// Finds a replica for a primary that has none, if necessary from a primary that has two. Without a
+    /// replica, a primary can neither save nor migrate slots, so no node would ever become spare.
+    fn plan_replica_loan(&self) -> Option<LayoutStep> {
+        if self.machines.len() < SHARD_COPIES {
+            return None;
+        }
+        let is_alone = |primary: &&Peer| !self.peers.iter().any(|peer| peer.primary == Some(primary.id));
+        let primaries = self.peers.iter().filter(|peer| peer.primary.is_none() && self.is_in_use(peer));
+        let spares = [self.spares(self.wanted_replicas()), self.spares(1)].concat();
+        primaries.filter(is_alone).find_map(|primary| self.assign(&spares, primary))
     }
 
     /// Distributes slots evenly across the designated primaries.

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use rustidocs_runtime::rng::Rng;
-use shared::limits::SLOTS;
+use shared::limits::{MACHINE_NODES, SAVED_COPIES_MIN, SLOTS};
 use shared::slot::Slot;
 
 use super::*;
@@ -18,7 +18,7 @@ struct Model {
 struct ConvergenceStats {
     moved: usize,
     takeovers: usize,
-    /// True if a step left a slot without a replica on another machine.
+    /// True if a step reduced the number of copies of a slot.
     has_exposed: bool,
 }
 
@@ -42,7 +42,7 @@ impl Model {
     fn join(&mut self) {
         self.names += 1;
         let machine = format!("{}-{}", self.rng.below(100), self.names);
-        for _ in 0..2 {
+        for _ in 0..MACHINE_NODES {
             let id = NodeId::from_bytes(std::array::from_fn(|_| self.rng.below(256) as u8));
             let slots = SlotSet::new();
             self.peers.push(Peer { id, machine: machine.clone(), is_leaving: false, primary: None, slots });
@@ -104,9 +104,18 @@ impl Model {
                 self.peer(node).slots = std::mem::take(&mut self.peer(old).slots);
                 self.follow(old, node);
             }
-            LayoutStep::Replicate { node, primary } => self.follow(node, primary),
+            LayoutStep::Replicate { node, primary } => {
+                let before = self.copies(primary);
+                self.follow(node, primary);
+                assert!(self.copies(primary) > before, "the machine already has a copy");
+            }
             LayoutStep::Release(node) => self.peer(node).primary = None,
             LayoutStep::Move(step) => {
+                if self.machines().len() >= SHARD_COPIES {
+                    for primary in [step.from, step.to] {
+                        assert!(self.copies(primary) >= SAVED_COPIES_MIN, "the move cannot be saved");
+                    }
+                }
                 // A move may be interrupted.
                 let part = step.slots.len().div_ceil(1 + self.rng.below(2) as usize).max(64);
                 for slot in step.slots.iter().take(part) {
@@ -116,8 +125,16 @@ impl Model {
         }
     }
 
-    fn protected_slots(&self) -> usize {
-        self.peers.iter().filter(|it| self.remote_replica_of(it).is_some()).map(|it| it.slots.len()).sum()
+    /// Returns the number of machines that have a copy of a primary's shard.
+    fn copies(&self, primary: NodeId) -> usize {
+        let copies = self.peers.iter().filter(|peer| peer.id == primary || peer.primary == Some(primary));
+        BTreeSet::from_iter(copies.map(|copy| &copy.machine)).len()
+    }
+
+    /// Returns the number of copies that every slot has, not counting surplus ones.
+    fn fewest_copies(&self) -> usize {
+        let owners = self.peers.iter().filter(|peer| !peer.slots.is_empty());
+        owners.map(|owner| self.copies(owner.id)).fold(SHARD_COPIES, usize::min)
     }
 
     fn converge(&mut self) -> ConvergenceStats {
@@ -128,10 +145,11 @@ impl Model {
                 self.assert_converged();
                 return work;
             };
-            let (before, protected) = (self.peers.clone(), self.protected_slots());
+            let before = self.peers.clone();
+            let copies = self.fewest_copies();
             self.apply(step.clone());
             work.takeovers += usize::from(matches!(step, LayoutStep::TakeOver(_)));
-            work.has_exposed |= self.protected_slots() < protected;
+            work.has_exposed |= self.fewest_copies() < copies;
             if let LayoutStep::Move(_) = step {
                 let gained = |(old, new): (&Peer, &Peer)| new.slots.difference(&old.slots).len();
                 work.moved += before.iter().zip(&self.peers).map(gained).sum::<usize>();
@@ -148,7 +166,7 @@ impl Model {
         assert_eq!((owners.len(), places.len()), (shards, shards));
         assert_eq!(owners.iter().map(|it| it.slots.len()).sum::<usize>(), SLOTS);
         assert!(owners.iter().all(|it| it.slots.len().abs_diff(SLOTS / shards) <= 1));
-        assert_eq!(self.protected_slots(), if machines > 1 { SLOTS } else { 0 });
+        assert_eq!(self.fewest_copies(), machines.min(SHARD_COPIES));
         let is_known = |id: NodeId| self.peers.iter().any(|peer| peer.id == id);
         assert!(self.peers.iter().all(|peer| peer.primary.is_none_or(is_known)));
     }
@@ -187,6 +205,24 @@ fn removing_a_machine_moves_only_its_slots() {
         model.leave();
         let work = model.converge();
         assert!(work.moved.abs_diff(SLOTS / machines) <= 4, "seed {seed}: {work:?}");
+    }
+}
+
+#[test]
+fn cluster_with_two_copies_gains_the_third_without_moving_slots() {
+    for machines in 3..7 {
+        let mut model = Model::with_machines(machines, machines as u64);
+        // Earlier versions ran one replica on each machine.
+        let owners = Vec::from_iter(model.peers.iter().filter(|peer| !peer.slots.is_empty()).cloned());
+        for (owner, next) in owners.iter().zip(owners.iter().cycle().skip(1)) {
+            let replicas =
+                model.peers.iter_mut().filter(|it| it.machine == owner.machine && it.id != owner.id);
+            for (replica, primary) in replicas.zip([Some(next.id), None]) {
+                replica.primary = primary;
+            }
+        }
+        assert_eq!(model.fewest_copies(), 2);
+        assert_eq!(model.converge(), ConvergenceStats::default(), "{machines} machines");
     }
 }
 

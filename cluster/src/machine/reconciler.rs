@@ -1,14 +1,14 @@
 //! Monitors the cluster and executes this machine's steps in the plan.
 //!
 //! The plan relies on gossip, which may be slightly stale, so each step waits for the cluster to be stable.
-//! Before a replica discards its data, it checks its local cluster state to confirm that another replica is
-//! in sync.
+//! Before a replica discards its data, it checks its local cluster state to confirm that the other replicas
+//! are in sync.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{self, Duration, Instant};
-use shared::limits::{LEAVING_PRIORITY, LEFT_FILE, MACHINE_NODES, SLOTS};
+use shared::limits::{LEAVING_PRIORITY, LEFT_FILE, MACHINE_NODES, SAVED_COPIES_MIN, SHARD_COPIES, SLOTS};
 use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
@@ -36,6 +36,7 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
     let votes_from = Instant::now() + Duration::from_millis(first.node.config().cluster_node_timeout_ms);
     let (mut last, mut reported, mut next_attempt) = (None, String::new(), Instant::now());
     loop {
+        update_min_copies(&own);
         let seen = first.bus.read(peers);
         if last.as_ref().is_some_and(|last| *last != seen) {
             next_attempt = Instant::now() + STEADY_FOR;
@@ -60,6 +61,38 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
     }
 }
 
+/// Requires two copies of every saved write if the cluster has enough machines for a third one.
+fn update_min_copies(own: &[LocalNode]) {
+    // A node that has just been reset knows no machines.
+    let has_enough_machines = own.iter().any(|node| node.bus.read(count_machines) >= SHARD_COPIES);
+    let copies = if has_enough_machines { SAVED_COPIES_MIN } else { 1 };
+    for LocalNode { node, .. } in own {
+        if node.config().cluster_min_in_sync_copies != copies
+            && let Err(error) =
+                node.update_settings(&[("cluster-min-in-sync-copies".into(), copies.to_string())])
+        {
+            tracing::error!(%error, "failed to set the minimum number of copies");
+        }
+    }
+}
+
+/// Counts the machines that are staying, whether or not they respond. A machine that still runs an earlier
+/// version has too few nodes for the third copy, and does not count.
+fn count_machines(engine: &Engine) -> usize {
+    let mut nodes_by_machine: BTreeMap<&str, u16> = BTreeMap::new();
+    let staying = engine.topology().members().filter(|member| !is_leaving(engine, member));
+    for machine in staying.filter_map(|member| member.hostname.get()) {
+        *nodes_by_machine.entry(machine).or_default() += 1;
+    }
+    nodes_by_machine.values().filter(|nodes| **nodes >= MACHINE_NODES).count()
+}
+
+fn is_leaving(engine: &Engine, member: &Member) -> bool {
+    let is_me = member.id == engine.topology().my_id();
+    let priority = if is_me { engine.settings().replica_priority } else { member.priority };
+    priority == LEAVING_PRIORITY
+}
+
 enum ReconcileState {
     Arranged,
     Busy,
@@ -79,7 +112,13 @@ async fn reconcile(
         forget_dead_nodes(node).await?;
     }
     let peers = seen.as_ref()?;
-    let Some(step) = plan::next(peers) else {
+    let step = plan::next(peers);
+    // A takeover moves no data. It must also work during an upgrade from a version with fewer nodes, or the
+    // next machine to be stopped could have a majority of the primaries.
+    if !matches!(step, Some(LayoutStep::TakeOver(_))) {
+        check_node_counts(peers)?;
+    }
+    let Some(step) = step else {
         let is_leaving = |peer: &&Peer| peer.is_leaving && peer.machine == arguments.name;
         let leaving: Vec<&Peer> = peers.iter().filter(is_leaving).collect();
         if leaving.is_empty() {
@@ -110,27 +149,32 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
         if !is_me && !answers {
             return Err(format!("{machine} is not responding"));
         }
-        let priority = if is_me { engine.settings().replica_priority } else { member.priority };
         let (id, primary, slots) = (member.id, member.primary, member.slots().clone());
-        Ok(Peer { id, machine: machine.to_owned(), is_leaving: priority == LEAVING_PRIORITY, primary, slots })
+        Ok(Peer { id, machine: machine.to_owned(), is_leaving: is_leaving(engine, member), primary, slots })
     };
     let mut peers = topology.members().map(peer).collect::<Result<Vec<Peer>, String>>()?;
     peers.sort_by_key(|peer| peer.id);
     for peer in &peers {
-        let nodes: Vec<&Peer> = peers.iter().filter(|it| it.machine == peer.machine).collect();
-        // Skip this check if only one node is listed, since the two nodes of a single machine have not
-        // connected to each other yet.
-        if nodes.len() != usize::from(MACHINE_NODES) && peers.len() > 1 {
-            return Err(format!(
-                "found {} nodes on machine {}, expected {MACHINE_NODES}",
-                nodes.len(),
-                peer.machine
-            ));
-        } else if nodes.iter().any(|it| it.is_leaving != peer.is_leaving) {
-            return Err(format!("only one of the nodes on {} is leaving the cluster", peer.machine));
+        if peers.iter().any(|other| other.machine == peer.machine && other.is_leaving != peer.is_leaving) {
+            return Err(format!("only some of the nodes on {} are leaving the cluster", peer.machine));
         }
     }
     if topology.assigned_count() == SLOTS { Ok(peers) } else { Err("some slots have no owner".into()) }
+}
+
+/// Checks that all nodes of every machine are known.
+fn check_node_counts(peers: &[Peer]) -> Result<(), String> {
+    // The nodes of a single machine do not connect to each other.
+    if peers.len() == 1 {
+        return Ok(());
+    }
+    for Peer { machine, .. } in peers {
+        let count = peers.iter().filter(|peer| peer.machine == *machine).count();
+        if count != usize::from(MACHINE_NODES) {
+            return Err(format!("found {count} nodes on machine {machine}, expected {MACHINE_NODES}"));
+        }
+    }
+    Ok(())
 }
 
 async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Result<(), String> {
@@ -159,8 +203,8 @@ async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Re
     Ok(())
 }
 
-/// Checks that a node can safely discard its data. This is the case if its shard is empty or would be equally
-/// well replicated without the node.
+/// Checks that a node can safely discard its data. This is the case if its shard is empty, or if the
+/// replicas that the plan leaves it are in sync.
 fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
     let staying = || peers.iter().filter(|peer| !peer.is_leaving);
     let is_last_machine = staying().map(|peer| &peer.machine).collect::<BTreeSet<_>>().len() == 1;
@@ -171,16 +215,19 @@ fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
             return is_empty && is_empty_shard(topology, topology.me());
         };
         let in_sync = topology.shard(me.shard).and_then(|shard| shard.recorded.as_ref());
-        let is_other_copy = |peer: &Peer| {
+        let is_other_replica = |peer: &&Peer| {
             peer.id != me.id
+                && peer.primary == Some(primary.id)
                 && Some(peer.machine.as_str()) != primary.hostname.get()
-                && in_sync.is_some_and(|set| set.copies.iter().any(|copy| copy.node == peer.id))
         };
+        let others: Vec<NodeId> = staying().filter(is_other_replica).map(|peer| peer.id).collect();
+        let members = in_sync.iter().flat_map(|set| &set.copies);
+        let others_in_sync = members.filter(|copy| others.contains(&copy.node)).count();
         let is_no_protection = is_last_machine || primary.hostname == me.hostname;
         (is_empty && is_empty_shard(topology, primary))
             || (primary.is_connected()
                 && primary.serving
-                && (is_no_protection || staying().any(is_other_copy)))
+                && (is_no_protection || others_in_sync >= others.len().clamp(1, SHARD_COPIES - 1)))
     });
     if is_spare { Ok(()) } else { Err("waiting for a replica to sync".into()) }
 }

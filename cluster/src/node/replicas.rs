@@ -341,6 +341,11 @@ impl Feeds {
         // The primary is waiting on replicas that have not caught up, so have them sync immediately.
         if followers.iter().any(|follower| follower.follows && !follower.level) {
             self.request_generation(floor);
+            // Without replicas, a generation can count as saved before it is written. Replicas only receive
+            // written generations, and an idle primary writes none.
+            if floor > store.written().number() {
+                store.request_sync(store.generation());
+            }
         }
         followers
     }
@@ -443,5 +448,30 @@ impl Feeds {
 
     pub(crate) fn watch_closed(&self) -> watch::Receiver<u64> {
         self.ended.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use persistence::Config;
+    use rustidocs_runtime::testing::TestDir;
+    use shared::node_id::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn idle_primary_writes_the_generation_that_a_joining_replica_needs() {
+        let folder = TestDir::new("replicas");
+        let (store, _) = Store::open(&Config::new(folder.path()), &()).unwrap();
+        let feeds = Feeds::new(true);
+        feeds.set_required_replicas(Some(BTreeSet::new()));
+        let unwritten = store.generation();
+        assert!(feeds.is_saved(unwritten));
+
+        let copy = CopyId { node: NodeId::from_bytes([1; NodeId::BYTES]), store: store.id() };
+        let replica = feeds.add(([127, 0, 0, 1], 7001).into(), Some(copy));
+        replica.mark_online();
+        assert!(!feeds.replica_states(&store)[0].level);
+        assert!(store.requested_durable() >= unwritten);
     }
 }

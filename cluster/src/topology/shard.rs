@@ -163,6 +163,17 @@ impl PrimaryState {
         }
     }
 
+    /// True until a newly elected primary proposes its first in-sync set. The voters still have the sets of
+    /// its predecessor.
+    pub fn uses_inherited_set(&self) -> bool {
+        self.pending.is_none() && !self.inherited.is_empty()
+    }
+
+    /// Returns the number of nodes that the voters may accept in an election, including this one.
+    pub fn electable_count(&self) -> usize {
+        if self.uses_inherited_set() { self.inherited.len() } else { self.committed.copies.len() }
+    }
+
     /// Returns the replicas that must persist a write before the primary considers it saved.
     pub fn required_replicas(&self, me: NodeId) -> BTreeSet<CopyId> {
         let pending = self.pending.iter().flat_map(|set| &set.copies);

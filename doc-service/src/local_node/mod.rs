@@ -3,7 +3,7 @@
 //!
 //! The node forms a single-node cluster, created by `rustidocs-node local`. Its files are in
 //! `DIR/cluster/PORT`, and Redis clients connect on that local port. With `--machine` or `--join`,
-//! `rustidocs-node machine` runs two nodes, which form a cluster with the nodes on other machines.
+//! `rustidocs-node machine` runs three nodes, which form a cluster with the nodes on other machines.
 //!
 //! # Layout
 //!
@@ -34,7 +34,7 @@ use settings::NodeSettings;
 use supervisor::Supervisor;
 
 /// The node's subdirectory in the data directory.
-const FOLDER: &str = "cluster";
+pub(crate) const FOLDER: &str = "cluster";
 
 /// Reasons why the node fails to start.
 #[derive(Debug, thiserror::Error)]

@@ -5,12 +5,13 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, sync_channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 
 use rustidocs_runtime::time::{Duration, Instant};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::io::retry_on_intr;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use tokio::sync::oneshot;
 
 /// The node binary, located in the same directory as the current executable.
@@ -56,6 +57,7 @@ impl Supervisor {
     pub(super) async fn restart(&self) {
         let (restart, ended) = oneshot::channel();
         if self.orders.as_ref().is_some_and(|orders| orders.try_send(restart).is_ok()) {
+            self.thread.iter().for_each(|thread| thread.thread().unpark());
             let _ = ended.await;
         }
     }
@@ -70,6 +72,7 @@ impl Drop for Supervisor {
     fn drop(&mut self) {
         drop(self.orders.take());
         if let Some(thread) = self.thread.take() {
+            thread.thread().unpark();
             let _ = thread.join();
         }
     }
@@ -111,14 +114,26 @@ enum ExitReason {
 
 /// Waits until the process exits, on its own or on request.
 fn wait_for_exit(child: &mut Child, orders: &Receiver<Restart>) -> ExitReason {
+    let supervisor = thread::current();
+    let pid = Pid::from_child(child);
+    // Only the supervisor reaps the process, so that it never signals an id that has been reused.
+    let watcher = thread::Builder::new().name("node-exit".into()).spawn(move || {
+        let _ = retry_on_intr(|| waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
+        supervisor.unpark();
+    });
     loop {
         if let Ok(Some(status)) = child.try_wait() {
             return ExitReason::Exited(status);
         }
-        let order = orders.recv_timeout(LOOK_EVERY);
-        if !matches!(order, Err(RecvTimeoutError::Timeout)) {
+        let order = orders.try_recv();
+        if !matches!(order, Err(TryRecvError::Empty)) {
             terminate(child);
             return if order.is_ok() { ExitReason::Restarted } else { ExitReason::Stopped };
+        }
+        if watcher.is_ok() {
+            thread::park();
+        } else {
+            thread::park_timeout(LOOK_EVERY);
         }
     }
 }

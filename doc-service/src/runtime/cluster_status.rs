@@ -15,10 +15,8 @@ use shared::resp::Value;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
+use super::health::ServiceStore;
 use super::problems;
-
-/// Key of the set that lists the machines whose service cannot reach the object store.
-pub(super) const STORE_OUTAGES_KEY: &str = "docs:store-outages";
 
 /// Timeout for a node's reply. A node that does not reply in time is considered down.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
@@ -46,7 +44,7 @@ pub struct NodeStatus {
     pub slots: SlotSet,
     /// True if the node has been unreachable for longer than the node timeout (PFAIL or FAIL).
     pub is_failed: bool,
-    /// The node's `INFO replication persistence` output, or `None` if the node does not respond.
+    /// The node's `INFO replication persistence memory` output, or `None` if the node does not respond.
     pub info: Option<String>,
 }
 
@@ -92,6 +90,12 @@ impl NodeStatus {
         self.field("election_blocked_by").filter(|why| !why.is_empty())
     }
 
+    /// Returns the term and version of the latest in-sync set that the node knows, if it is a member.
+    pub fn in_sync_set(&self) -> Option<(u64, u64)> {
+        let (term, version) = self.field("in_sync_set")?.split_once('.')?;
+        Some((term.parse().ok()?, version.parse().ok()?))
+    }
+
     /// Returns a field of [`NodeStatus::info`].
     pub fn field(&self, name: &str) -> Option<&str> {
         self.info.as_ref()?.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
@@ -134,11 +138,17 @@ async fn query_nodes(config: &ClientConfig, failed_max: Duration) -> Result<Vec<
     }
     let (mut nodes, _) = select_ok((0..).zip(&config.seeds).map(ask)).await?;
     let infos = nodes.iter().map(|node| {
-        let info = query_text(config, &node.address, &["INFO", "replication", "persistence"]);
+        let info = query_text(config, &node.address, &["INFO", "replication", "persistence", "memory"]);
         timeout(if node.is_failed { failed_max } else { ANSWER_MAX }, info)
     });
     let infos = join_all(infos).await;
-    nodes.iter_mut().zip(infos).for_each(|(node, info)| node.info = info.ok().and_then(Result::ok));
+    for (node, info) in nodes.iter_mut().zip(infos) {
+        node.info = info.ok().and_then(Result::ok);
+        // After a disk replacement, a new node answers at the address of the lost one.
+        if node.field("node_id").is_some_and(|id| id != node.id) {
+            node.info = None;
+        }
+    }
     Ok(nodes)
 }
 
@@ -177,13 +187,16 @@ pub(super) async fn report(config: &ClientConfig) -> (Vec<NodeStatus>, ClusterRe
         let owner = nodes.iter().find(|node| node.slots.contains(slot) && node.info.is_some())?;
         timeout(ANSWER_MAX, config.query_node(&owner.address, &[command, key])).await.ok()?.ok()
     };
-    let (last_backup, outages) =
-        tokio::join!(biased; read("GET", LAST_BACKUP_KEY), read("SMEMBERS", STORE_OUTAGES_KEY));
+    let outages = join_all(ServiceStore::ALL.iter().map(|store| read("SMEMBERS", store.outages_key())));
+    let (last_backup, outages) = tokio::join!(biased; read("GET", LAST_BACKUP_KEY), outages);
     let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok()).map(Timestamp::from_millis);
     let mut problems = problems::of_nodes(&nodes);
     let risk = availability_risk(&nodes, &problems);
-    let outages = outages.and_then(Value::into_elements).unwrap_or_default();
-    problems.extend(outages.iter().filter_map(Value::as_str).map(problems::store_unavailable));
+    for (store, machines) in ServiceStore::ALL.iter().zip(outages) {
+        let machines = machines.and_then(Value::into_elements).unwrap_or_default();
+        let names = machines.iter().filter_map(Value::as_str);
+        problems.extend(names.map(|machine| problems::store_unavailable(*store, machine)));
+    }
     problems.extend(clock::wrong_clocks().iter().map(|clock| problems::wrong_clock(clock, &nodes)));
     let machines = machines(&nodes);
     (nodes, ClusterReport { machines, risk, last_backup, problems })
@@ -207,7 +220,7 @@ fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
     machines.into_values().collect()
 }
 
-fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
+pub(super) fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
     replica.field("master_link_status").filter(|status| *status == "up")?;
     Some(primary.number("master_repl_offset")?.saturating_sub(replica.number("slave_repl_offset")?))
 }
@@ -236,9 +249,18 @@ fn availability_risk(nodes: &[NodeStatus], problems: &[Problem]) -> Option<Strin
                 None => format!("Some slots on {home} have no in-sync replica on another machine."),
             });
         }
+        if let Some(minimum) = primary.number("min_copies")
+            && primary.number("in_sync_copies").is_some_and(|copies| copies <= minimum)
+        {
+            return Some(format!(
+                "Some slots on {} have no spare copy in sync, so saving stops if one fails.",
+                primary.machine
+            ));
+        }
     }
     if machines.len() < MACHINES_FOR_FAILOVER {
-        return Some("Two machines provide redundancy, but automatic failover requires three.".into());
+        return Some("Two machines provide redundancy, but edits are saved to only one disk while the replica is down. \
+             Automatic failover requires three machines.".into());
     }
     let share = |machine: &str| primaries.iter().filter(|primary| primary.machine == machine).count();
     let needed = machines.into_iter().find(|machine| 2 * share(machine) >= primaries.len())?;
@@ -264,12 +286,13 @@ mod tests {
 
     /// Evaluates a cluster of three primaries. Each is described by its machine, its replica's machine, and
     /// the number of in-sync nodes in its shard.
-    fn three_primary_risk(shards: [(&str, &str, u8); 3]) -> Option<String> {
+    fn three_primary_risk(minimum: u8, shards: [(&str, &str, u8); 3]) -> Option<String> {
         let nodes = shards.iter().enumerate().flat_map(|(id, (home, other, in_sync))| {
             let primary = format!("p{id} 10.0.0.1:7000@17000,{home} master - 0 0 1 connected 0-9 12 [5->-x]");
             let replica = format!("r{id} 10.0.0.1:7001@17001,{other} slave p{id} 0 0 1 connected");
             let info = format!(
-                "in_sync_copies:{in_sync}\r\nmaster_repl_offset:9\r\nslave_repl_offset:9\r\nmaster_link_status:up"
+                "min_copies:{minimum}\r\nin_sync_copies:{in_sync}\r\n\
+                 master_repl_offset:9\r\nslave_repl_offset:9\r\nmaster_link_status:up"
             );
             let node = |line: String| NodeStatus::parse_line(&line, &Address::new("asked", 1)).unwrap();
             [primary, replica].map(|line| NodeStatus { info: Some(info.clone()), ..node(line) })
@@ -280,8 +303,15 @@ mod tests {
     }
 
     #[test]
+    fn fault_tolerance_requires_more_copies_than_the_minimum() {
+        let risk = |in_sync| three_primary_risk(2, [("a", "b", 3), ("b", "c", in_sync), ("c", "a", 3)]);
+        assert_eq!(risk(3), None);
+        assert!(risk(2).unwrap().contains("slots on b have no spare copy"));
+    }
+
+    #[test]
     fn fault_tolerance_requires_replicas_and_a_majority() {
-        assert_eq!(three_primary_risk([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
+        assert_eq!(three_primary_risk(1, [("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
         for (shards, part) in [
             ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "replica on c is not in sync with b"),
             ([("a", "b", 2), ("b", "a", 2), ("c", "c", 2)], "slots on c have no in-sync replica"),
@@ -289,7 +319,7 @@ mod tests {
             ([("a", "b", 2), ("b", "a", 2), ("a", "b", 2)], "Two machines"),
             ([("a", "a", 2), ("a", "a", 2), ("a", "a", 2)], "only one machine"),
         ] {
-            assert!(three_primary_risk(shards).unwrap().contains(part), "{shards:?}");
+            assert!(three_primary_risk(1, shards).unwrap().contains(part), "{shards:?}");
         }
     }
 }

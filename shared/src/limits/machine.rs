@@ -1,8 +1,14 @@
 //! Constants shared by the service and its nodes in a self-organizing cluster.
 
-/// Number of nodes on each machine. One is a primary, and the other is a replica of another machine's
-/// primary. They listen on consecutive ports.
-pub const MACHINE_NODES: u16 = 2;
+/// Number of copies of each shard, including the primary. Each copy is on a different machine.
+pub const SHARD_COPIES: usize = 3;
+
+/// Number of copies that must persist a write before it counts as saved, from [`SHARD_COPIES`] machines on.
+pub const SAVED_COPIES_MIN: usize = 2;
+
+/// Number of nodes on each machine. One is a primary, and the others are replicas of other machines'
+/// primaries. They listen on consecutive ports.
+pub const MACHINE_NODES: u16 = SHARD_COPIES as u16;
 
 /// Minimum number of machines needed to retain a majority when one fails.
 pub const MACHINES_FOR_FAILOVER: usize = 3;

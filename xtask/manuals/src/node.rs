@@ -19,7 +19,7 @@ pub(crate) fn command(program: &Path) -> io::Result<Command> {
         .arg(Arg::new("version").long("version").action(ArgAction::SetTrue).help("Print version"));
     for subcommand in [
         Command::new("local").about("Run several nodes that form a cluster"),
-        Command::new("machine").about("Run the two nodes used by rustidocs-server --machine").arg(&config),
+        Command::new("machine").about("Run the nodes used by rustidocs-server --machine").arg(&config),
         Command::new("rebalance").about("Distribute slots evenly across the cluster"),
         Command::new("check").about("Report damaged files").arg(&directory),
         Command::new("repair").about("Repair damaged files").arg(&directory),

@@ -281,7 +281,7 @@ impl Engine {
     /// state, because a newly elected voter may not have that set yet and must not be sent an older one.
     pub(super) fn latest_in_sync_set(&self) -> Option<&InSyncSet> {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
-        let state = self.topology.primary_state.as_ref();
+        let state = self.topology.primary_state.as_ref().filter(|state| !state.uses_inherited_set());
         let own = state.map(|state| state.pending.as_ref().unwrap_or(&state.committed));
         own.into_iter().chain(recorded).max_by_key(|set| (set.term, set.version))
     }

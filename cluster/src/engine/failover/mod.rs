@@ -47,7 +47,7 @@ use self::handover::ManualFailover;
 use self::lease::{LeaseGrant, Promise};
 use super::Engine;
 use super::message::InSyncAck;
-use crate::topology::{CopyId, MonotonicTime, ShardId};
+use crate::topology::{CopyId, InSyncSet, MonotonicTime, ShardId};
 
 /// This node's log state, as reported by the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -220,6 +220,12 @@ impl Engine {
         let state = self.topology.primary_state.as_ref().filter(|_| self.is_active_primary())?;
         let settled = state.pending.is_none() && state.inherited.is_empty();
         Some((state.term, if settled { state.committed.copies.len() } else { 0 }))
+    }
+
+    /// This shard's latest known in-sync set, if this node is a member.
+    pub fn own_in_sync_set(&self) -> Option<&InSyncSet> {
+        let me = self.my_copy_id()?;
+        self.latest_in_sync_set().filter(|set| set.copies.contains(&me))
     }
 
     /// This node's ID and term, if it is an active, serving primary.

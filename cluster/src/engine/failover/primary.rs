@@ -104,7 +104,7 @@ impl Engine {
             return;
         }
         if self.failover.log.failed
-            && self.topology.primary_state.as_ref().is_some_and(|state| state.committed.copies.len() > 1)
+            && self.topology.primary_state.as_ref().is_some_and(|state| state.electable_count() > 1)
         {
             tracing::warn!("disk failure; waiting for a replica to take over");
             return self.resign(now);
@@ -118,7 +118,12 @@ impl Engine {
             tracing::warn!("lost the majority for this term; a new election is required");
             return self.resign(now);
         }
-        let waited_for = self.failover.waited_for.clone().unwrap_or_default();
+        let waited_for = match &self.failover.waited_for {
+            Some(copies) => copies.clone(),
+            // Nothing was saved, so the replicas that were already joining have not missed anything.
+            None if self.has_too_few_copies() => self.failover.joining.clone(),
+            None => BTreeSet::new(),
+        };
         self.admit_replicas();
         self.update_required_replicas();
         self.propose_in_sync_set(&waited_for, now);
@@ -171,7 +176,17 @@ impl Engine {
         !linked && reachable && now.since(since) < timeout
     }
 
+    /// True if the in-sync set has yet to reach its minimum size, as in a new shard or after a takeover.
+    fn has_too_few_copies(&self) -> bool {
+        let Some(state) = &self.topology.primary_state else { return false };
+        let copies = state.committed.copies.len().max(state.inherited.len());
+        copies.max(1) < self.settings.min_in_sync_copies
+    }
+
     fn update_required_replicas(&mut self) {
+        if self.has_too_few_copies() {
+            return self.set_required_replicas(None);
+        }
         let Some(state) = &self.topology.primary_state else { return };
         let mut waited_for = state.required_replicas(self.topology.my_id());
         waited_for.extend(&self.failover.joining);
@@ -200,18 +215,27 @@ impl Engine {
         let mut copies = BTreeSet::from([me]);
         let others = state.committed.copies.iter().copied().filter(|copy| copy.node != me.node);
         copies.extend(others.filter(|copy| self.should_stay_in_set(*copy, now)));
-        if copies.len() < state.committed.copies.len() && !self.confirm_contact_with_voters(now) {
-            return;
-        }
-        if !copies.iter().any(|copy| self.failover.absent.contains_key(copy)) {
-            self.failover.shrink_wanted_since = None;
-        }
+        let removes_replica = copies.len() < state.committed.copies.len();
+        let keeps_absent_replica = copies.iter().any(|copy| self.failover.absent.contains_key(copy));
+
         let coming = self.failover.joining.iter().copied().chain(state.inherited.iter().copied());
         let level = |copy: &CopyId| {
             waited_for.contains(copy) && self.healthy_replica(*copy).is_some_and(|follower| follower.level)
         };
         let level: Vec<CopyId> = coming.filter(level).collect();
         copies.extend(level.into_iter().take(IN_SYNC_COPIES_MAX.saturating_sub(copies.len())));
+
+        // The missing replicas stay in the set. That stops saving, and lets them take over when they return.
+        if copies.len() < self.settings.min_in_sync_copies {
+            self.failover.shrink_wanted_since = None;
+            return;
+        }
+        if removes_replica && !self.confirm_contact_with_voters(now) {
+            return;
+        }
+        if !keeps_absent_replica {
+            self.failover.shrink_wanted_since = None;
+        }
         if copies == state.committed.copies && state.inherited.is_empty() {
             return;
         }

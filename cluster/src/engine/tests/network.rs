@@ -65,6 +65,7 @@ pub(crate) fn settings() -> EngineSettings {
         replica_no_failover: false,
         allow_replica_migration: false,
         migration_barrier: 1,
+        min_in_sync_copies: 1,
     }
 }
 
@@ -192,7 +193,11 @@ impl Network {
     pub(crate) fn start_clone(&mut self, node: usize, to: usize) {
         let (topology, log) = (self.saved[node].clone(), self.logs[node].clone());
         let run = RunId(self.rng.next_u64());
+        let min_in_sync_copies = self.engines[node].settings().min_in_sync_copies;
         self.engines[to] = engine(topology, log, run, MonotonicTime::from_ms(self.now));
+        if min_in_sync_copies > 1 {
+            self.configure(to, |settings| settings.min_in_sync_copies = min_in_sync_copies);
+        }
         self.silent[to] = false;
         let effects = self.engines[to].effects(MonotonicTime::from_ms(self.now));
         self.apply_effects(to, effects);

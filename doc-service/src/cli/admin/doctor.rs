@@ -186,7 +186,7 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
             "This resolves itself once all machines can reach each other. If it persists, check their logs.",
         ),
     };
-    let to_do = "Run `rustidocs-server backup` every day.";
+    let to_do = "Start the service with --backups, or run `rustidocs-server backup` every day.";
     let backup = match report.last_backup.map(|at| now_ms().saturating_sub(at.as_millis()) / DAY_MS) {
         None => Advice("no backup recorded".into(), to_do),
         Some(0) => Good("the last backup is less than a day old".into()),

@@ -151,7 +151,7 @@ pub(crate) async fn wait_until_removed(machine: &LocalMachine, client: &Client) 
 }
 
 /// Removes a dead remote machine from the cluster.
-pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), Failure> {
+pub(super) async fn remove(data: &Path, name: &str) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let client = machine.client();
     let nodes = running_nodes(&client).await?;
@@ -161,32 +161,22 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
             nodes.iter().map(|it| &*it.machine).collect::<BTreeSet<_>>().into_iter().collect();
         return Err(format!("unknown machine {name}; the cluster has {}", names.join(", ")).into());
     } else if dead.iter().any(|node| node.info.is_some()) {
-        return Err(format!("{name} is still running: run `leave` on that machine instead").into());
+        return Err(format!(
+            "{name} is still running: run `leave` on that machine instead. If it has lost its disk and \
+             documents are unavailable, run `recover`"
+        )
+        .into());
     }
-    // Before making any changes, verify that every slot will still be stored on a live node.
-    let mut heirs = Vec::new();
+    // Until a shard has a new primary, this machine may have its most recent copy.
     for primary in nodes.iter().filter(|node| node.has_slots() && node.info.is_none()) {
-        let replicas = || nodes.iter().filter(|it| it.is_replica_of(primary));
-        match replicas().find(|replica| replica.info.is_some()) {
-            Some(heir) if primary.machine == name => heirs.push(heir),
-            None if primary.machine == name || replicas().any(|replica| replica.machine == name) => {
-                let copies: BTreeSet<&str> = replicas().chain([primary]).map(|it| &*it.machine).collect();
-                let copies = copies.into_iter().collect::<Vec<_>>().join(" and ");
-                return Err(format!(
-                    "{} slots are stored only on {copies}. Keep the disks and restart one of \
-                     those machines. If that is not possible, see `rustidocs-server recover --help`",
-                    primary.slots.len()
-                )
-                .into());
-            }
-            _ => {}
+        if dead.iter().any(|node| node.id == primary.id || node.is_replica_of(primary)) {
+            return Err(format!(
+                "{name} has a copy of {} slots that have no primary. Keep the disks, and restart the failed \
+                 machines. If that is not possible and no replica takes over, run `recover`",
+                primary.slots.len()
+            )
+            .into());
         }
-    }
-    for heir in &heirs {
-        if force {
-            client.query_node(&heir.address, &["CLUSTER", "FAILOVER", "TAKEOVER"]).await?;
-        }
-        println!("Waiting for {} to take over from {name}.", heir.machine);
     }
     forget(&client, name).await?;
     let in_store = async { mark_removed_in_store(&open_store(data, &machine).await?, &dead).await }.await;
@@ -220,25 +210,38 @@ pub(super) async fn mark_removed_in_cluster(client: &Client, nodes: &[&NodeStatu
 }
 
 /// Makes all reachable nodes forget the nodes of a machine that has no slots.
-pub(super) async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
+async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
+    forget_nodes(client, |node| node.machine == name).await
+}
+
+/// Makes all reachable nodes forget the selected nodes, which must have no slots.
+pub(super) async fn forget_nodes(
+    client: &ClientConfig,
+    is_gone: impl Fn(&NodeStatus) -> bool + Copy,
+) -> Result<(), Failure> {
     let deadline = Instant::now() + FORGET_MAX;
     let mut forgotten = BTreeSet::new();
     loop {
-        match try_forget(client, name, &mut forgotten).await {
+        match try_forget(client, is_gone, &mut forgotten).await {
             Err(_) if Instant::now() < deadline => sleep(LOOK_EVERY).await,
             done => return done,
         }
     }
 }
 
-/// `ids` accumulates the machine's node ids across attempts, because the next node queried may not list them.
-async fn try_forget(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String>) -> Result<(), Failure> {
+/// `ids` accumulates the node ids across attempts, because the next node queried may not list them.
+async fn try_forget(
+    client: &ClientConfig,
+    is_gone: impl Fn(&NodeStatus) -> bool,
+    ids: &mut BTreeSet<String>,
+) -> Result<(), Failure> {
     let (gone, others): (Vec<NodeStatus>, Vec<NodeStatus>) =
-        cluster_status::nodes(client).await?.into_iter().partition(|node| node.machine == name);
-    if gone.iter().any(|node| node.has_slots()) {
+        cluster_status::nodes(client).await?.into_iter().partition(is_gone);
+    if let Some(owner) = gone.iter().find(|node| node.has_slots()) {
+        let name = &owner.machine;
         return Err(format!(
             "{name} still owns slots because too few machines remain to elect its replica. Restart it, or \
-             add --force if it is permanently lost"
+             run `recover` if it is permanently lost"
         )
         .into());
     }

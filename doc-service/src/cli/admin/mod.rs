@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`machines`]: `invite` and `leave`. [`doctor`]: `doctor`. [`probe`]: `health` and similar requests.
-//! - [`recover`]: resumes service after most machines are lost.
+//! - [`recover`]: resumes service for shards that cannot elect a primary.
 
 mod doctor;
 mod machines;
@@ -24,8 +24,8 @@ pub fn run(task: AdminTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         match task {
             AdminTask::Invite { data } => machines::invite(&data).await,
-            AdminTask::Leave { data, dead: None, .. } => machines::leave(&data).await,
-            AdminTask::Leave { data, dead: Some(name), force } => machines::remove(&data, &name, force).await,
+            AdminTask::Leave { data, dead: None } => machines::leave(&data).await,
+            AdminTask::Leave { data, dead: Some(name) } => machines::remove(&data, &name).await,
             AdminTask::Recover { data, dead } => recover::run(&data, &dead).await,
             AdminTask::Doctor { url, endpoint, storage } => doctor::run(url, endpoint, &storage).await,
             AdminTask::Health(endpoint) => {

@@ -33,7 +33,10 @@ pub(super) async fn check_local_health(
     }
     match answer.map_err(|why| format!("the service at {listen} is not responding: {why}"))? {
         StatusCode::OK => Ok(()),
-        status => Err(format!("the service at {listen} cannot save edits right now ({status})").into()),
+        status => {
+            Err(format!("the service at {listen} is catching up or cannot save edits right now ({status})")
+                .into())
+        }
     }
 }
 

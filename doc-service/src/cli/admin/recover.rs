@@ -1,4 +1,4 @@
-//! `recover`: resumes service on the remaining machines after the majority is lost
+//! `recover`: resumes service for the shards that cannot elect a primary
 //! (`docs/decisions/recover.md`). An interrupted recovery continues when the command is run again.
 
 use std::collections::BTreeSet;
@@ -7,13 +7,13 @@ use std::path::Path;
 use rustidocs_catalog::Catalog;
 use rustidocs_runtime::client::{Address, Client, ClientConfig, Command};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
-use shared::limits::{DOCUMENTS_LISTED_MAX, SLOTS};
+use shared::limits::{DOCUMENTS_LISTED_MAX, MACHINE_NODES, SHARD_COPIES, SLOTS};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::machines::{
-    forget, load_machine, mark_removed_in_cluster, mark_removed_in_store, open_store, running_nodes,
+    forget_nodes, load_machine, mark_removed_in_cluster, mark_removed_in_store, open_store, running_nodes,
 };
 use crate::auth::members::MEMBERS_KEY;
 use crate::local_node::machine::REMOVED_NODES;
@@ -36,12 +36,22 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// The changes that a recovery makes.
 struct Plan<'n> {
-    /// The nodes of the lost machines.
+    /// The nodes of the lost machines and disks.
     dead: Vec<&'n NodeStatus>,
-    /// For each shard that still has a copy, the node that will be its primary.
-    primaries: Vec<&'n NodeStatus>,
+    /// The shards that still have a copy.
+    shards: Vec<ShardPlan<'n>>,
     /// The slots that have no remaining copy.
     lost_slots: SlotSet,
+}
+
+/// The recovery of one shard.
+struct ShardPlan<'n> {
+    /// The node that owns the slots now.
+    owner: &'n NodeStatus,
+    /// The most recent of the remaining copies, which will be the primary.
+    successor: &'n NodeStatus,
+    /// True if too few copies are lost for a saved edit to have been on those alone.
+    has_all_saved_edits: bool,
 }
 
 /// Reports what a recovery would lose. Performs it if `confirmed` lists exactly the unreachable machines.
@@ -53,20 +63,21 @@ pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure
     let (plan, removed) = (Plan::new(&nodes), store.list(REMOVED_NODES).await?);
     let is_resuming = !plan.dead.is_empty() && plan.dead.iter().all(|node| removed.contains(&node.id));
     if !is_resuming {
-        check_majority_is_lost(&nodes)?;
+        check_recovery_is_needed(&nodes)?;
     }
     let names: BTreeSet<&str> = plan.dead.iter().map(|node| &*node.machine).collect();
     let list = Vec::from_iter(names.iter().copied()).join(",");
-    println!("Unreachable machines: {list}");
-    plan.print_losses();
+    println!("Machines that are unreachable or have lost their disk: {list}");
+    plan.print();
     if names != confirmed.iter().map(String::as_str).collect() {
         return Err(format!(
-            "nothing was changed. If you can restart these machines, do so, and no saved edits will be \
-             lost. Otherwise, make sure that they are powered off, and run this command with --dead {list}"
+            "nothing was changed. If you can restart any of these machines with its data, do that first. \
+             Otherwise, make sure that the unreachable ones are powered off, and run this command with \
+             --dead {list}"
         )
         .into());
     }
-    let heir = plan.primaries.first().ok_or("no remaining machine has any data: restore a backup")?;
+    let heir = plan.shards.first().ok_or("no remaining machine has any data: restore a backup")?.successor;
     let lost_slots = plan.record_lost_slots(&store).await?;
     // Do this before any takeover, so that the lost machines never run alongside the recovered cluster.
     mark_removed_in_store(&store, &plan.dead).await?;
@@ -82,56 +93,78 @@ pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure
     mark_removed_in_cluster(&client, &plan.dead).await?;
     // Slots do not migrate until the lost machines are forgotten, so a scan finds every document.
     repair_document_lists(&client, &lost_slots).await?;
-    for name in names {
-        forget(&config, name).await?;
-    }
-    println!("The cluster has recovered. Restore any lost documents from a backup, and add new machines.");
+    forget_nodes(&config, |node| plan.dead.iter().any(|dead| dead.id == node.id)).await?;
+    println!(
+        "The cluster has recovered. Replace any lost machines, and restore any lost documents from a backup."
+    );
     Ok(())
 }
 
-fn check_majority_is_lost(nodes: &[NodeStatus]) -> Result<(), String> {
-    let voters = || nodes.iter().filter(|node| node.has_slots());
-    let (reachable, all) = (voters().filter(|node| node.info.is_some()).count(), voters().count());
-    if 2 * reachable > all {
-        return Err(format!(
-            "a majority is still reachable ({reachable} of {all} primaries), so there is nothing to \
-             recover. To remove a failed machine, use `leave --dead NAME`"
-        ));
+fn check_recovery_is_needed(nodes: &[NodeStatus]) -> Result<(), String> {
+    // A machine that joined after the failure never heard from the lost primaries. It would take their slots
+    // for lost, although other machines have copies.
+    if nodes.iter().map(|node| node.slots.len()).sum::<usize>() < SLOTS {
+        return Err("this machine does not know the whole cluster: run this command on another one".into());
     }
-    let is_running = |machine: &str| nodes.iter().any(|node| node.machine == machine && node.info.is_some());
-    match nodes.iter().find(|node| node.info.is_none() && (!node.is_failed || is_running(&node.machine))) {
-        Some(node) => Err(format!("{} may still be running: check it, and try again", node.machine)),
-        None => Ok(()),
+
+    let (reachable, unreachable): (Vec<_>, Vec<_>) =
+        nodes.iter().filter(|node| node.has_slots()).partition(|node| node.info.is_some());
+    if unreachable.is_empty() {
+        return Err(
+            "every shard has a reachable primary, so there is nothing to recover. To remove a failed \
+                    machine, use `leave --dead NAME`"
+                .into(),
+        );
     }
+
+    let running = || nodes.iter().filter(|node| node.info.is_some());
+    let has_candidate = |primary: &&NodeStatus| {
+        running().any(|node| node.is_replica_of(primary) && node.election_obstacle().is_none())
+    };
+    if reachable.len() > unreachable.len() && unreachable.iter().all(has_candidate) {
+        return Err("the cluster can still elect new primaries: wait a few seconds, and try again".into());
+    }
+
+    for node in nodes.iter().filter(|node| node.info.is_none()) {
+        // After a disk replacement, a full set of new nodes runs under the same name.
+        let siblings = running().filter(|other| other.machine == node.machine).count();
+        if !node.is_failed || (1..usize::from(MACHINE_NODES)).contains(&siblings) {
+            return Err(format!("{} may still be running: check it, and try again", node.machine));
+        }
+    }
+    Ok(())
 }
 
 impl<'n> Plan<'n> {
     fn new(nodes: &'n [NodeStatus]) -> Plan<'n> {
         let dead = nodes.iter().filter(|node| node.info.is_none()).collect();
-        let mut plan = Plan { dead, primaries: Vec::new(), lost_slots: SlotSet::full() };
-        for primary in nodes.iter().filter(|node| node.has_slots()) {
-            let copies = nodes.iter().filter(|it| it.id == primary.id || it.is_replica_of(primary));
-            let rank = |it: &&NodeStatus| {
-                let is_complete = it.field("loading") != Some("1");
-                (is_serving_primary(it), is_complete, it.number("master_repl_offset"))
-            };
-            if let Some(best) = copies.filter(|it| it.info.is_some()).max_by_key(rank) {
-                plan.primaries.push(best);
-                plan.lost_slots = plan.lost_slots.difference(&primary.slots);
-            }
-        }
-        plan
+        let owners = nodes.iter().filter(|node| node.has_slots());
+        let shards = Vec::from_iter(owners.filter_map(|owner| ShardPlan::new(owner, nodes)));
+        let lost_slots =
+            shards.iter().fold(SlotSet::full(), |lost, shard| lost.difference(&shard.owner.slots));
+        Plan { dead, shards, lost_slots }
     }
 
-    fn print_losses(&self) {
-        for node in self.primaries.iter().filter(|node| !is_serving_primary(node)) {
-            let obstacle = node.election_obstacle().map(|why| format!(" It cannot be elected: {why}."));
+    /// Returns the shards that get a new primary.
+    fn takeovers(&self) -> impl Iterator<Item = &ShardPlan<'n>> {
+        self.shards.iter().filter(|shard| !is_serving_primary(shard.successor))
+    }
+
+    fn print(&self) {
+        for ShardPlan { owner, successor, has_all_saved_edits } in self.takeovers() {
+            let outcome = match (has_all_saved_edits, successor.in_sync_set()) {
+                (true, _) => "It has all saved edits.",
+                (false, Some(_)) => "Any edits that it did not receive will be lost.",
+                (false, None) => "It is out of date, so saved edits will probably be lost.",
+            };
             println!(
-                "A replica on {} will take over. Any edits that it did not receive will be lost.{}",
-                node.machine,
-                obstacle.unwrap_or_default()
+                "The copy on {} will take over {} slots from {}. {outcome}",
+                successor.machine,
+                owner.slots.len(),
+                owner.machine
             );
         }
+
         let lost = self.lost_slots.len();
         if lost > 0 {
             println!(
@@ -159,9 +192,13 @@ impl<'n> Plan<'n> {
 
     /// Promotes the remaining replicas, and assigns the lost slots to `heir`.
     async fn reassign_slots(&self, config: &ClientConfig, heir: &Address) -> Result<(), Failure> {
-        for node in self.primaries.iter().filter(|node| !is_serving_primary(node)) {
-            config.query_node(&node.address, &["CLUSTER", "FAILOVER", "TAKEOVER"]).await?;
+        for shard in self.takeovers() {
+            config.query_node(&shard.successor.address, &["CLUSTER", "FAILOVER", "TAKEOVER"]).await?;
         }
+        if self.lost_slots.is_empty() {
+            return Ok(());
+        }
+
         // The new claims must override those of the lost primaries.
         config.query_node(heir, &["CLUSTER", "BUMPEPOCH"]).await?;
         for range in self.lost_slots.ranges() {
@@ -176,6 +213,32 @@ impl<'n> Plan<'n> {
             };
         }
         Ok(())
+    }
+}
+
+impl<'n> ShardPlan<'n> {
+    /// Returns `None` if the shard has no remaining copy.
+    fn new(owner: &'n NodeStatus, nodes: &'n [NodeStatus]) -> Option<ShardPlan<'n>> {
+        let is_listed = |node: &&NodeStatus| node.id == owner.id || node.is_replica_of(owner);
+        // A node that was down during an election may still follow an earlier primary.
+        let shard = nodes.iter().filter(is_listed).find_map(|node| node.field("shard_id"));
+        let is_copy =
+            |node: &&NodeStatus| is_listed(node) || (shard.is_some() && node.field("shard_id") == shard);
+        let remaining = || nodes.iter().filter(is_copy).filter(|node| node.info.is_some());
+
+        // A longer log may just end in writes that were never saved, so the in-sync set comes first.
+        let is_complete = |node: &NodeStatus| node.field("loading") != Some("1");
+        let successor = remaining().max_by_key(|node| {
+            let is_current = node.id == owner.id && is_serving_primary(node);
+            (is_current, is_complete(node), node.in_sync_set(), node.number("master_repl_offset"))
+        })?;
+
+        // Lost replicas may already have been forgotten, so this counts the copies that remain.
+        let copies = nodes.iter().filter(is_copy).count().max(SHARD_COPIES);
+        let lost = copies - remaining().filter(|node| is_complete(node)).count();
+        let has_all_saved_edits =
+            successor.in_sync_set().is_some() && successor.number("min_copies") > Some(lost as u64);
+        Some(ShardPlan { owner, successor, has_all_saved_edits })
     }
 }
 
@@ -218,3 +281,7 @@ async fn repair_document_lists(client: &Client, lost_slots: &SlotSet) -> Result<
     }
     Ok(())
 }
+
+#[cfg(test)]
+#[path = "recover_tests.rs"]
+mod tests;

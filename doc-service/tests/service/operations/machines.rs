@@ -1,6 +1,7 @@
 //! Tests multi-machine clusters, using a network namespace for each machine. The tests run the documented
 //! setup and administration commands while simulated users edit documents.
 
+mod lost_disk;
 mod partial_failures;
 
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use rustidocs_runtime::testing::machines::run_isolated;
 use rustidocs_runtime::testing::{Process, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde_json::json;
+use shared::limits::SLOTS;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
@@ -161,7 +163,7 @@ impl Deployment {
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
             let report = self.request(machine, "GET /cluster", None).json();
-            if is_balanced(&report) && report["risk"].is_null() {
+            if is_balanced(&report, 3) && report["risk"].is_null() {
                 return self.wait_for_doctor(machine, "can survive the loss of any one machine");
             }
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
@@ -196,10 +198,17 @@ impl Deployment {
     }
 }
 
-/// Returns true if a `/cluster` response lists three machines with equal shares of the slots.
-fn is_balanced(report: &serde_json::Value) -> bool {
+/// Returns true if a `/cluster` response lists this many machines with equal shares of the slots.
+fn is_balanced(report: &serde_json::Value, machines: usize) -> bool {
     let shares = report["machines"].as_array().into_iter().flatten().map(|it| it["slots"].as_u64());
-    shares.map(|slots| slots.unwrap() / 3).eq([5_461 / 3; 3])
+    shares.map(|slots| slots.unwrap().abs_diff((SLOTS / machines) as u64) <= 1).eq(vec![true; machines])
+}
+
+/// Counts the replicas in a `/cluster` response that are connected to their primaries.
+fn count_linked_replicas(report: &serde_json::Value) -> usize {
+    let machines = report["machines"].as_array().into_iter().flatten();
+    let replicas = machines.flat_map(|machine| machine["replicas"].as_array().unwrap());
+    replicas.filter(|replica| replica["lag_bytes"].is_u64()).count()
 }
 
 /// Simulates a user typing. Each connection starts with an empty document, so it cannot restore a word that
@@ -329,8 +338,8 @@ fn add_and_remove_machines(team: &mut Deployment) {
     machines.into_iter().for_each(|machine| team.servers.machines.disconnect(machine));
     machines[..2].iter().for_each(|machine| team.power_off(*machine));
     for name in &NAMES[..2] {
-        let refused = team.servers.try_run(3, &format!("{} --force", remove.replace(NAMES[2], name)));
-        assert!(refused.unwrap_err().contains("slots are stored only on"));
+        let refused = team.servers.try_run(3, &remove.replace(NAMES[2], name));
+        assert!(refused.unwrap_err().contains("run `recover`"));
     }
     team.power_off(3);
     team.servers.map_host_names(&numbers);
@@ -361,21 +370,23 @@ fn last_machine_recovers_after_losing_the_majority() {
         let ([_, first, ..], [report, recover]) = (commands::<5>("Add machines"), commands("Recover"));
         let mut team = Deployment::new(&first);
         // Replicas on the other machines cannot be elected, so the first failure takes a shard down.
-        for machine in [1, 2] {
+        // With four machines, each one has no copy of one shard.
+        let recover = format!("{recover},{}", NAMES[3]);
+        for machine in [1, 2, 3] {
             let settings = team.servers.data_dir(machine).join("node.conf");
             std::fs::write(settings, "cluster-replica-no-failover yes\n").unwrap();
             team.join(machine, 0);
         }
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
-            // This obstacle is only reported for replicas that are in sync.
             let report = team.request(2, "GET /cluster", None).json();
-            if is_balanced(&report) && report.to_string().matches("no-failover is enabled").count() == 2 {
+            if is_balanced(&report, 4) && count_linked_replicas(&report) == 8 {
                 break;
             }
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
         }
-        let ids: Vec<String> = ('a'..='l').map(String::from).collect();
+        assert!(team.servers.try_run(2, &report).unwrap_err().contains("nothing to recover"));
+        let ids: Vec<String> = ('a'..='z').map(String::from).collect();
         for id in &ids {
             team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": id })));
             assert_eq!(team.append(0, id, "old"), 200);
@@ -390,10 +401,14 @@ fn last_machine_recovers_after_losing_the_majority() {
             team.request(2, "GET /healthz", None).json()["unavailable_shards"] == 1
         });
         team.wait_for_doctor(2, "cannot be saved: one.example is not responding");
-        assert!(team.servers.try_run(2, &recover).unwrap_err().contains("a majority is still reachable"));
+        let plan = wait::until_some("the plan is shown", || {
+            team.servers.try_run(2, &report).err().filter(|it| it.contains("nothing was changed"))
+        });
+        assert!(plan.contains("will take over 4096 slots from one.example"), "{plan}");
         let wiped = first.replace("/var/lib/rustidocs", "/var/lib/rustidocs/wiped");
         assert!(team.servers.try_run(0, &wiped).unwrap_err().contains("--join INVITATION"));
 
+        team.power_off(3);
         // This machine keeps running, and has to discover that it was removed.
         team.servers.machines.disconnect(1);
         let losses = wait::until_some("the majority is lost", || {
@@ -411,7 +426,7 @@ fn last_machine_recovers_after_losing_the_majority() {
         let listed = team.request(2, "GET /documents", None).json();
         let is_listed = |id: &&String| listed["data"].as_array().unwrap().iter().any(|it| it["id"] == **id);
         let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
-        assert!(kept.len() >= lost.len(), "only one of three shards should be lost: {listed}");
+        assert!(kept.len() >= lost.len(), "only one of four shards should be lost: {listed}");
         for id in kept {
             assert_eq!(team.append(2, id, " new"), 200);
             assert_eq!(
@@ -432,10 +447,12 @@ fn last_machine_recovers_after_losing_the_majority() {
         team.servers.try_run(2, &format!("{} --document {lost}", backup("restore"))).unwrap();
         assert_eq!(team.request(2, &format!("GET /documents/{lost}/content?as=text"), None).body, "old");
         if cases(false, true) {
-            std::fs::remove_dir_all(team.servers.data_dir(0)).unwrap();
-            team.join(0, 2);
-            team.join(3, 2);
-            team.wait_for_doctor(2, "no-failover is enabled");
+            for machine in [0, 3] {
+                std::fs::remove_dir_all(team.servers.data_dir(machine)).unwrap();
+                team.servers.machines.reconnect(machine);
+                team.join(machine, 2);
+            }
+            team.wait_until_fault_tolerant(2);
         }
     });
 }

@@ -2,6 +2,7 @@
 //! reproducible from its seed.
 
 mod healing;
+mod minimum;
 mod random;
 mod scaling;
 mod scenarios;

@@ -36,10 +36,13 @@ fn disruptions() -> impl Strategy<Value = Vec<(usize, Disruption, u64)>> {
 }
 
 fn inject(shards: &mut Shards, node: usize, disruption: Disruption, wiped: &mut Vec<usize>) {
+    // Without a minimum, wiping the last in-sync node would lose data, and counts as more than a single
+    // fault.
+    let has_minimum = shards.network.engines[node].settings().min_in_sync_copies > 1;
+    let may_wipe = (has_minimum || shards.in_sync_count(node) > 1) && !wiped.contains(&(node % shards.count));
     match disruption {
         Disruption::Crash => shards.crash(node),
-        // Wiping the last in-sync node would lose data, and counts as more than a single fault.
-        Disruption::Wipe if shards.in_sync_count(node) > 1 && !wiped.contains(&(node % shards.count)) => {
+        Disruption::Wipe if may_wipe => {
             wiped.push(node % shards.count);
             shards.wipe(node);
         }
@@ -107,6 +110,18 @@ proptest! {
     #[test]
     fn three_node_shards_preserve_committed_writes(seed: u64, schedule in disruptions()) {
         assert_survives(2, seed, &schedule);
+    }
+
+    #[test]
+    fn minimum_of_two_copies_survives_a_lost_disk_during_any_other_faults(
+        seed: u64,
+        mut schedule in disruptions(),
+        victim in 0..9_usize,
+    ) {
+        let mut shards = Shards::new(2, seed);
+        shards.set_minimum(2);
+        schedule.push((victim, Disruption::Wipe, 500));
+        run_with_disruptions(shards, seed, &schedule);
     }
 }
 

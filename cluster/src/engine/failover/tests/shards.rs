@@ -113,6 +113,13 @@ impl Shards {
         assert!(self.run_until(limit_ms, Shards::all_in_sync), "seed {seed}: {}", self.dump_state());
     }
 
+    /// Sets `cluster-min-in-sync-copies` on every node.
+    pub(super) fn set_minimum(&mut self, copies: usize) {
+        for node in 0..self.nodes() {
+            self.network.configure(node, |settings| settings.min_in_sync_copies = copies);
+        }
+    }
+
     pub(super) fn nodes(&self) -> usize {
         self.disks.len()
     }

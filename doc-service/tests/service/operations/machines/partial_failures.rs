@@ -77,7 +77,7 @@ fn machine_restored_from_an_old_copy_rejoins() {
     run_isolated(|| {
         let mut team = Deployment::scale_to_three();
         let dir = team.servers.data_dir(2);
-        // After a graceful shutdown, both nodes are replicas.
+        // After a graceful shutdown, all of its nodes are replicas.
         team.stop(2);
         shell(r#"cp -a "$0" "$0.old""#, &dir);
         team.restart(2);
@@ -114,7 +114,7 @@ fn half_met_nodes_complete_their_handshake() {
         // The third machine can introduce itself, but the others cannot connect back to it.
         let block = |team: &Deployment, is_blocked| {
             for from in 0..2 {
-                team.servers.machines.set_ports_blocked(from, 2, "17000-17001", is_blocked);
+                team.servers.machines.set_ports_blocked(from, 2, "17000-17002", is_blocked);
             }
         };
         block(&team, true);
