@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::io::Write;
 use std::process::ExitCode;
 
+use rustidocs_runtime::owner::run_as_owner;
 use rustix::fs::{Mode, chmod};
 use rustix::process::{Resource, getrlimit, setrlimit, umask};
 
@@ -23,7 +24,7 @@ rustidocs-node: a Redis-compatible cluster node
 
 usage: rustidocs-node [FILE.conf] [--NAME VALUE…]…     runs a node until SIGTERM
        rustidocs-node local [OPTIONS]                  runs several nodes that form a cluster
-       rustidocs-node machine [OPTIONS]                runs the two nodes of `rustidocs-server --machine`
+       rustidocs-node machine [OPTIONS]                runs the nodes of `rustidocs-server --machine`
        rustidocs-node rebalance --cluster HOST:PORT    distributes slots evenly across primaries
        rustidocs-node check DIR, repair DIR            find and repair damaged files
        rustidocs-node [local | machine | rebalance | repair] --help
@@ -108,6 +109,7 @@ fn run(mut args: Vec<String>) -> Result<(), String> {
     let config = config(&settings)?;
     let in_background = std::env::var_os(daemon::MARK).is_some();
     if config.daemonize && !in_background {
+        run_as_store_owner(&config)?;
         return daemon::start();
     } else if in_background {
         daemon::detach_terminal()?;
@@ -183,6 +185,7 @@ fn run_rebalance(args: impl Iterator<Item = String>) -> Result<(), String> {
 fn init_process(nodes: &[RawSettings]) -> Result<Signals, String> {
     let settings = nodes.first().ok_or("a cluster must have at least one node")?;
     let config = config(settings)?;
+    run_as_store_owner(&config)?;
     logging::start(&config).map_err(|error| format!("Can't open the log file: {error}"))?;
     settings.notes.iter().for_each(|note| tracing::warn!("{note}"));
     if !config.appendonly {
@@ -191,6 +194,11 @@ fn init_process(nodes: &[RawSettings]) -> Result<Signals, String> {
     restrict_permissions(nodes)?;
     raise_file_limit(nodes.len() as u64 * (config.maxclients as u64 + OTHER_FILES));
     Signals::install().map_err(|error| format!("cannot listen for signals: {error}"))
+}
+
+/// Switches from root to the owner of the node's existing files. `dir` itself may be anyone's directory.
+fn run_as_store_owner(config: &Config) -> Result<(), String> {
+    run_as_owner(&[config.dir.join(&config.appenddirname)])
 }
 
 /// Runs the nodes until the process should exit ([`Signals::wait`]), then shuts them down gracefully.

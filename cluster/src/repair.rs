@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use persistence::{RepairMode, RepairReport};
 use rustidocs_runtime::fs;
+use rustidocs_runtime::owner::run_as_owner;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
@@ -38,6 +39,7 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
     if stores.is_empty() {
         return Err(format!("{dir} contains no node data"));
     }
+    run_as_owner(&stores)?;
     for store in stores {
         let done = match repairs {
             true => persistence::repair(&store, RepairMode::Cut(slot_of)),

@@ -103,6 +103,7 @@ pub use log::rewrite::{Rewrite, RewriteStep, SlotDump};
 pub use log::writer::LogWriter;
 pub use range::RangeStatus;
 pub use receive::RangeReceiver;
+pub use recovery::live::Checkpoint;
 pub use recovery::repair::{Damage, RepairMode, RepairReport, check, format_slot_range, loss_marker, repair};
 pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail};
 pub use state::AppendBatch;

@@ -397,11 +397,16 @@ impl Store {
     pub fn read_log(&self, range: usize, from: u64, until: u64) -> Result<Option<LogChunk>, Error> {
         let core = &*self.owner.core;
         let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
-        // If the background threads are not running, all journal data is already in the log files.
-        let flush = self.owner.threads.lock().as_ref().map(|threads| threads.flush(range));
-        flush.map_or(Ok(()), |flush| flush())?;
+        self.flush_journaled(range)?;
         let manifest = state.manifest.lock();
         LogChunk::open(&core.layout.range(range), &manifest, from, until)
+    }
+
+    /// Writes any data that exists only in the journal to a range's log file.
+    pub(crate) fn flush_journaled(&self, range: usize) -> Result<(), Error> {
+        // If the background threads are not running, all journal data is already in the log files.
+        let flush = self.owner.threads.lock().as_ref().map(|threads| threads.flush(range));
+        flush.map_or(Ok(()), |flush| flush())
     }
 
     /// Returns the end offset of the log for a slot's range. If read while holding the slot's write lock,

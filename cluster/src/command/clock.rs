@@ -11,7 +11,7 @@ use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::sieve::UNVISITED;
 use crate::keyspace::tracking::NO_CLIENT;
 
-/// The clock for a batch of requests. Commands that arrive together share the same timestamp.
+/// The clock for a batch of requests. Fast commands that arrive together share the same timestamp.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     /// Unix milliseconds.

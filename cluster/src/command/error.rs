@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use shared::slot::Slot;
 
 use crate::keyspace::cold::Unreadable;
+use crate::rdb::file::WriteError;
 use crate::topology::Address;
 
 /// The result of a command handler or one of its helpers.
@@ -85,6 +86,15 @@ pub enum CommandError {
     /// Any other error, starting with its code: `ERR …`.
     #[error("{0}")]
     Text(Cow<'static, str>),
+}
+
+impl From<WriteError> for CommandError {
+    fn from(error: WriteError) -> CommandError {
+        match error {
+            WriteError::Unreadable(error) => error.into(),
+            WriteError::Io(_) => CommandError::owned(format!("ERR {error}")),
+        }
+    }
 }
 
 impl CommandError {

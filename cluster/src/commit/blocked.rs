@@ -63,7 +63,9 @@ pub(super) fn enqueue(
 
     for key in &wait.keys {
         let slot = slot.unwrap_or_else(|| Slot::for_key(key));
-        locks.partition(slot.partition()).blocked.add(key, &client);
+        let partition = locks.partition(slot.partition());
+        partition.blocked.add(key, &client);
+        partition.alarm.report(0);
     }
     KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms, spec }
 }

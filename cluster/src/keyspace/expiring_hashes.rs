@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use shared::slot::Slot;
 
 use super::KeyHasher;
+use super::alarm::Alarm;
 use super::entry::{KeyEntry, NEVER};
 #[cfg(doc)]
 use super::value::Hash;
@@ -20,7 +21,14 @@ impl ExpiringHashes {
     /// Schedules a check for when the entry's first field expires, but no earlier than `not_before`. Applies
     /// only to entries with expiring fields.
     #[inline]
-    pub(super) fn schedule(&mut self, slot: Slot, entry: &mut KeyEntry, hasher: KeyHasher, not_before: u64) {
+    pub(super) fn schedule(
+        &mut self,
+        slot: Slot,
+        entry: &mut KeyEntry,
+        hasher: KeyHasher,
+        not_before: u64,
+        alarm: &Alarm,
+    ) {
         let Some((old, new)) = entry.as_hash_mut().and_then(|hash| hash.reschedule(not_before)) else {
             return;
         };
@@ -28,6 +36,7 @@ impl ExpiringHashes {
         self.0.remove(&(old, slot, hash));
         if new != NEVER {
             self.0.insert((new, slot, hash));
+            alarm.report(new);
         }
     }
 
@@ -37,6 +46,11 @@ impl ExpiringHashes {
         if let Some(time) = entry.as_hash().map(|hash| hash.scheduled_at()).filter(|time| *time != NEVER) {
             self.0.remove(&(time, slot, hasher.hash(entry.key())));
         }
+    }
+
+    /// Returns the time of the first check, or [`NEVER`].
+    pub(super) fn next_due_ms(&self) -> u64 {
+        self.0.first().map_or(NEVER, |(time, ..)| *time)
     }
 
     /// Pops the first key due before `now_ms`. The caller must reschedule or remove it.

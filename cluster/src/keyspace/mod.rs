@@ -11,12 +11,13 @@
 //! - [`globals`]: values not associated with any slot.
 //! - [`prefetch`]: memory prefetching for lookups.
 //! - [`value`]: non-string value types.
-//! - [`wheel`]: key expiry; [`sieve`]: SIEVE eviction order.
-//! - `expiring_hashes`: hashes with expiring fields.
+//! - [`wheel`]: key expiry; [`alarm`]: wakes the task that expires keys; [`sieve`]: SIEVE eviction order.
+//! - `expiring_hashes`: hashes with expiring fields; `expiry_totals`: the average time to live.
 //! - [`watch`]: keys watched by transactions; [`blocked`]: clients blocked on keys.
 //! - [`tracking`]: keys cached by clients.
 //! - [`undo`]: rollback of aborted scripts.
 
+pub mod alarm;
 pub mod blocked;
 pub mod cache_line_table;
 pub mod clock;
@@ -29,6 +30,7 @@ pub mod digest;
 pub mod dump;
 pub mod entry;
 mod expiring_hashes;
+mod expiry_totals;
 pub mod globals;
 pub mod locks;
 pub mod partition;
@@ -43,6 +45,7 @@ pub mod wheel;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -51,8 +54,10 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 use shared::limits::{LOCK_STALL_MS, PARTITIONS};
 use shared::slot::Slot;
 
+use self::alarm::Alarm;
 use self::database::Database;
 use self::database_sizes::Size;
+use self::expiry_totals::ExpiryTotals;
 use self::tracking::{TrackedSize, Trackers};
 
 pub use locks::{PartitionLocks, Partitions};
@@ -81,6 +86,8 @@ impl KeyHasher {
 struct Cell {
     lock: Mutex<Partition>,
     stats: PartitionStats,
+    /// The totals that INFO uses while the partition is locked.
+    last_expiry_totals: Mutex<ExpiryTotals>,
 }
 
 /// Maximum number of keys for which most lookups still hit the CPU cache, assuming short values.
@@ -104,14 +111,20 @@ pub struct Keyspace {
     pub trackers: Trackers,
     /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys remain until accessed.
     pub expires_lazily: AtomicBool,
+    /// Wakes the housekeeping tasks.
+    pub alarm: Arc<Alarm>,
 }
 
 impl Keyspace {
     /// Creates an empty keyspace with hash seed `seed`. Expiry scanning starts at `now_ms`.
     pub fn new(seed: u64, now_ms: u64) -> Keyspace {
         let hasher = KeyHasher::new(seed);
-        let cell =
-            |_| Cell { lock: Mutex::new(Partition::new(hasher, now_ms)), stats: PartitionStats::default() };
+        let alarm = Arc::new(Alarm::default());
+        let cell = |_| Cell {
+            lock: Mutex::new(Partition::new(hasher, now_ms, alarm.clone())),
+            stats: PartitionStats::default(),
+            last_expiry_totals: Mutex::default(),
+        };
         let cells = (0..PARTITIONS).map(cell).collect();
         Keyspace {
             globals: globals::Globals::default(),
@@ -123,6 +136,7 @@ impl Keyspace {
             stalled: AtomicUsize::new(0),
             trackers: Trackers::default(),
             expires_lazily: AtomicBool::new(false),
+            alarm,
         }
     }
 
@@ -189,6 +203,11 @@ impl Keyspace {
     /// Returns the number of keys, including expired keys that have not been removed yet.
     pub fn len(&self) -> usize {
         self.stats().map(PartitionStats::key_count).sum()
+    }
+
+    /// Returns the total size of the entries in memory, in bytes.
+    pub fn entry_bytes(&self) -> usize {
+        self.stats().map(PartitionStats::memory).sum()
     }
 
     /// True if there are no entries.

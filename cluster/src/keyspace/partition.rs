@@ -2,17 +2,21 @@
 
 mod stats;
 
+use std::sync::Arc;
+
 use shared::limits::{PARTITIONS, SLOTS};
 use shared::slot::Slot;
 
 pub use self::stats::PartitionStats;
 use super::KeyHasher;
+use super::alarm::Alarm;
 use super::blocked::BlockedClients;
 use super::cold::{self, COLD_VALUE_BYTES, SpillQueue};
 use super::database::Database;
 use super::database_sizes::{self, DatabaseSizes, Size};
 use super::entry::{KeyEntry, KeyExpiry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
+use super::expiry_totals::ExpiryTotals;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
 use super::tracking::{NO_CLIENT, TrackingTable};
@@ -32,10 +36,13 @@ pub struct Partition {
     /// Number of keys with an expiry.
     volatile: usize,
     sizes: DatabaseSizes,
+    pub(super) expiry_totals: ExpiryTotals,
     /// Key expiry times.
     wheel: TimingWheel,
     /// Hashes with expiring fields.
     expiring_hashes: ExpiringHashes,
+    /// Notified whenever [`Partition::next_housekeeping_ms`] moves earlier.
+    pub alarm: Arc<Alarm>,
     /// The eviction queue for `allkeys-sieve`. Each key appears in it at least once.
     sieve: Option<Box<Sieve>>,
     pub(super) spill_queue: SpillQueue,
@@ -71,7 +78,7 @@ pub enum SlotKeys {
 
 impl Partition {
     /// Creates an empty partition. Expiry scanning starts at `now_ms`.
-    pub fn new(hasher: KeyHasher, now_ms: u64) -> Partition {
+    pub fn new(hasher: KeyHasher, now_ms: u64, alarm: Arc<Alarm>) -> Partition {
         let tables = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::default()).collect();
         Partition {
             tables,
@@ -80,8 +87,10 @@ impl Partition {
             memory: 0,
             volatile: 0,
             sizes: DatabaseSizes::default(),
+            expiry_totals: ExpiryTotals::default(),
             wheel: TimingWheel::new(now_ms),
             expiring_hashes: ExpiringHashes::default(),
+            alarm,
             sieve: None,
             spill_queue: SpillQueue::default(),
             hits: 0,
@@ -188,7 +197,7 @@ impl Partition {
         let position = if there { position } else { self.find(slot, key)? };
         let table = &mut self.tables[slot.index() % SLOTS_PER_PARTITION];
         let entry = table.at_mut(position)?;
-        self.expiring_hashes.schedule(slot, entry, self.hasher, 0);
+        self.expiring_hashes.schedule(slot, entry, self.hasher, 0, &self.alarm);
         let (before, after) = entry.remeasure();
         let empty = entry.as_object().is_some_and(super::value::Value::is_empty);
         self.memory = self.memory - before + after;
@@ -205,6 +214,7 @@ impl Partition {
         self.memory -= entry.memory();
         self.volatile -= usize::from(entry.expiry() != NEVER);
         self.sizes.add(entry.key(), -1, -isize::from(entry.expiry() != NEVER));
+        self.expiry_totals.replace(entry.key(), entry.expiry(), NEVER);
         if entry.as_object().is_some() {
             self.blocked.on_value_removed(entry.key());
         }
@@ -262,6 +272,7 @@ impl Partition {
     #[inline]
     fn on_expiry_changed(&mut self, slot: Slot, key: &[u8], old: u64, new: u64) {
         self.volatile = self.volatile + usize::from(new != NEVER) - usize::from(old != NEVER);
+        self.expiry_totals.replace(key, old, new);
         if (new == NEVER) != (old == NEVER) {
             self.sizes.add(key, 0, if new == NEVER { -1 } else { 1 });
         }
@@ -272,6 +283,7 @@ impl Partition {
 
     /// Adds an expiry to the timing wheel.
     fn schedule_expiry(&mut self, slot: Slot, hash: u64, deadline: u64) {
+        self.alarm.report(deadline);
         self.wheel.insert(ExpiringKey::new(hash, slot.index() % SLOTS_PER_PARTITION, deadline));
         let (tables, hasher) = (&self.tables, self.hasher);
         self.wheel.sweep(self.volatile, |key| {
@@ -305,6 +317,15 @@ impl Partition {
         more
     }
 
+    /// Returns a lower bound for the time of the next expiry in Unix milliseconds, or `until_ms` if that is
+    /// earlier. Returns 0 if clients are blocked, because they must be checked all the time.
+    pub fn next_housekeeping_ms(&self, until_ms: u64) -> u64 {
+        if !self.blocked.is_empty() {
+            return 0;
+        }
+        self.wheel.next_due_ms(until_ms).min(self.expiring_hashes.next_due_ms())
+    }
+
     /// Returns the next hash with expired fields. The caller must then either finish editing the hash,
     /// postpone it or remove it.
     pub fn next_hash_with_expired_fields(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
@@ -319,18 +340,19 @@ impl Partition {
     /// Postpones field expiry for a hash until `until_ms` (Unix milliseconds), or until the hash is modified.
     pub fn postpone_field_expiry(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
         if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
-            self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms);
+            self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms, &self.alarm);
         }
     }
 
     /// Inserts an entry whose key is not in the table.
     #[inline]
     pub fn insert(&mut self, slot: Slot, mut entry: KeyEntry) {
-        self.expiring_hashes.schedule(slot, &mut entry, self.hasher, 0);
+        self.expiring_hashes.schedule(slot, &mut entry, self.hasher, 0, &self.alarm);
         self.keys += 1;
         self.memory += entry.memory();
         self.volatile += usize::from(entry.expiry() != NEVER);
         self.sizes.add(entry.key(), 1, isize::from(entry.expiry() != NEVER));
+        self.expiry_totals.replace(entry.key(), NEVER, entry.expiry());
         let hash = self.hash(entry.key());
         let hasher = self.hasher;
         let deadline = entry.expiry();
@@ -414,6 +436,7 @@ impl Partition {
         self.blocked.keys().for_each(|key| self.blocked.on_value_removed(key));
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
         self.sizes.clear();
+        self.expiry_totals = ExpiryTotals::default();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
         let empty = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::default()).collect();
         std::mem::replace(&mut self.tables, empty)
@@ -428,6 +451,7 @@ impl Partition {
             self.memory -= entry.memory();
             self.volatile -= usize::from(entry.expiry() != NEVER);
             self.sizes.add(entry.key(), -1, -isize::from(entry.expiry() != NEVER));
+            self.expiry_totals.replace(entry.key(), entry.expiry(), NEVER);
             self.notify_changed(slot, entry.key());
             self.expiring_hashes.unschedule(slot, entry, self.hasher);
             self.blocked.on_value_removed(entry.key());

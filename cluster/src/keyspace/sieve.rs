@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn accessed_key_survives_one_eviction_pass() {
-        let mut partition = Partition::new(KeyHasher::new(1), 0);
+        let mut partition = Partition::new(KeyHasher::new(1), 0, Default::default());
         set(&mut partition, b'a');
         assert!(partition.set_sieve_enabled(true));
         b"bcd".iter().for_each(|key| set(&mut partition, *key));
@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     fn key_churn_does_not_grow_queue() {
-        let mut partition = Partition::new(KeyHasher::new(1), 0);
+        let mut partition = Partition::new(KeyHasher::new(1), 0, Default::default());
         partition.set_sieve_enabled(true);
         set(&mut partition, b'a');
         for _ in 0..1_000 {

@@ -97,6 +97,21 @@ impl TimingWheel {
         false
     }
 
+    /// Returns when the first bucket with keys fires or cascades, or `until_ms` if that is earlier.
+    pub fn next_due_ms(&self, until_ms: u64) -> u64 {
+        let mut due_ms = until_ms;
+        for (level, buckets) in self.levels.iter().enumerate().filter(|(_, buckets)| !buckets.is_empty()) {
+            let shift = BUCKET_BITS * level as u32;
+            let start_ms = |bucket: u64| (bucket << shift) * TICK_MS;
+            let upcoming = ((self.now >> shift) + 1..).take(BUCKETS as usize);
+            let first = upcoming
+                .take_while(|bucket| start_ms(*bucket) < due_ms)
+                .find(|bucket| !buckets[(bucket % BUCKETS) as usize].is_empty());
+            due_ms = first.map_or(due_ms, start_ms);
+        }
+        due_ms
+    }
+
     /// Removes stale entries if they outnumber live entries. `volatile` is the number of keys with an expiry.
     pub fn sweep(&mut self, volatile: usize, live: impl Fn(&ExpiringKey) -> bool) {
         if self.len <= 2 * volatile + STALE_MIN {
@@ -168,6 +183,9 @@ mod tests {
                 }
                 let late = waiting.iter().filter(|key| key.expiry_ms() + 2 * TICK_MS < now).count();
                 assert_eq!((late, wheel.len), (0, waiting.len()), "seed {seed}");
+                let due_ms = wheel.next_due_ms(u64::MAX);
+                assert!(due_ms > now, "seed {seed}");
+                assert!(waiting.iter().all(|key| due_ms <= key.tick() * TICK_MS), "seed {seed}");
             }
         }
     }

@@ -1,9 +1,11 @@
 //! The node's append-only log. Records writes, and rewrites each slot range's log as it grows.
 //!
 //! - [`replay`]: restores the keyspace. [`damage`]: handles slot ranges that cannot be restored.
+//! - [`rebuild`]: reads slots back while the node is running.
 //! - [`snapshot_file`]: the RDB file for backups.
 
 pub mod damage;
+pub mod rebuild;
 pub mod replay;
 pub mod snapshot_file;
 
@@ -41,6 +43,8 @@ pub struct Log {
     rewrites: AtomicU64,
     /// The progress of SAVE and BGSAVE.
     pub snapshot: Mutex<SnapshotStatus>,
+    /// Held during a rewrite, and by [`Log::pause_rewrites`].
+    rewriting: Mutex<()>,
     /// Per-range locks for [`Log::lock_intake`].
     intake: [Mutex<()>; RANGES],
     /// The log's end offset at the start of the current [`Log::with_frozen_offset`] call, or `u64::MAX` if no
@@ -232,7 +236,14 @@ impl Log {
         taken
     }
 
+    /// Blocks until no range is being rewritten, and postpones rewrites until the guard is dropped. Must be
+    /// called before any partition is locked.
+    pub fn pause_rewrites(&self) -> MutexGuard<'_, ()> {
+        self.rewriting.lock()
+    }
+
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
+        let _rewriting = self.rewriting.lock();
         let result = store.rewrite(range, |slot, dump| {
             let intake = self.lock_ingest(range);
             let partition = keyspace.lock_in_background(slot.partition());

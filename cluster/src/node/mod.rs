@@ -9,12 +9,14 @@
 //!   GETSLOTMIGRATIONS`.
 //! - [`clients`]: the client registry. [`workers`]: the worker threads that serve clients.
 //! - [`invalidations`]: key deletion by pattern. [`hot_keys`]: the most accessed keys.
+//! - [`cold_threshold`]: decides when values move to disk.
 //! - [`scripts`]: the Lua script cache and slow script tracking.
 //! - [`stats`]: INFO counters. [`traffic`]: connection counters. [`histogram`], [`latency`]: durations.
 //! - [`monitors`]: clients in MONITOR mode. [`command_log`]: recent slow and large commands. [`redaction`]:
 //!   removes passwords from MONITOR output and command logs.
 
 pub mod clients;
+pub mod cold_threshold;
 pub mod command_log;
 pub mod digests;
 pub mod histogram;
@@ -115,6 +117,11 @@ pub struct Node {
 }
 
 impl Node {
+    /// Returns true if this node is a primary without peers, so that only its own clients can give it work.
+    pub fn is_alone(&self) -> bool {
+        !self.replication.is_replica() && self.bus.as_ref().is_none_or(|bus| bus.is_alone())
+    }
+
     /// The current parsed configuration.
     #[inline]
     pub fn config(&self) -> Arc<Config> {
@@ -156,6 +163,7 @@ impl Node {
         }
         let relinks = config.tls.replication != settings.1.tls.replication;
         *settings = (new, Arc::new(config));
+        self.keyspace.alarm.report(0);
         if relinks {
             self.replication.reconnect();
         }

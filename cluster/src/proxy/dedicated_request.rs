@@ -4,8 +4,10 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
+use futures_util::future::Shared;
 use rustidocs_runtime::client::connection::{Failure, LinkRequest};
-use rustidocs_runtime::time::Instant;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::write;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
@@ -19,6 +21,9 @@ use super::replies::Replies;
 use super::{count_forwarded, request_timeout, retry, wait_before_retry};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
+
+/// Interval between attempts to unblock a request on its slot's owner.
+const UNBLOCK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A request that needs its own connection.
 pub struct DedicatedRequest {
@@ -139,9 +144,9 @@ struct Execution<'e> {
 impl Execution<'_> {
     async fn block(&self, slot: Slot, request: &[u8], writes: bool) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
-        let (unblock, mut unblocked) = oneshot::channel();
+        let (unblock, unblocked) = oneshot::channel();
         *self.client.unblock.lock() = Some(unblock);
-        let found = self.send_with_retries(slot, request, writes, &mut unblocked).await;
+        let found = self.send_with_retries(slot, request, writes, unblocked.shared()).await;
         *self.client.unblock.lock() = None;
         match found {
             Ok((connection, replies)) => {
@@ -158,8 +163,8 @@ impl Execution<'_> {
         count_forwarded(self.node, 1);
         let ok = b"+OK\r\n";
         let Some(mut watch) = watch else {
-            let (_never, mut unblocked) = oneshot::channel();
-            return match self.send_with_retries(slot, request, false, &mut unblocked).await {
+            let (_never, unblocked) = oneshot::channel();
+            return match self.send_with_retries(slot, request, false, unblocked.shared()).await {
                 Ok((connection, replies)) => {
                     let watch = RemoteWatch { slot, connection: Some(connection) };
                     DedicatedOutcome { watch: Some(watch), ..DedicatedOutcome::new(replies.last()) }
@@ -206,7 +211,7 @@ impl Execution<'_> {
         slot: Slot,
         request: &[u8],
         writes: bool,
-        unblocked: &mut oneshot::Receiver<bool>,
+        unblocked: Shared<oneshot::Receiver<bool>>,
     ) -> Result<(DedicatedConnection, Replies), String> {
         let node = self.node;
         let mut deadline = Instant::now() + request_timeout(&node.config());
@@ -226,7 +231,7 @@ impl Execution<'_> {
                     asked.extend_from_slice(request);
                     let replies = 1 + usize::from(target.asking);
                     let waited = Instant::now();
-                    match self.send_to_owner(owner, &asked, replies, unblocked).await {
+                    match self.send_to_owner(owner, &asked, replies, unblocked.clone()).await {
                         Err(Failure::Unknown(why)) if writes => {
                             return Err(retry::unknown_outcome_error(&why));
                         }
@@ -267,7 +272,7 @@ impl Execution<'_> {
         owner: SocketAddr,
         request: &[u8],
         replies: usize,
-        unblocked: &mut oneshot::Receiver<bool>,
+        unblocked: Shared<oneshot::Receiver<bool>>,
     ) -> Result<(DedicatedConnection, Replies), Failure> {
         let mut connection = DedicatedConnection::open(self.node, owner, self.mode).await?;
         let id = connection.id;
@@ -276,10 +281,13 @@ impl Execution<'_> {
             tokio::select! {
                 biased;
                 answer = &mut asked => answer,
-                Ok(with_error) = unblocked => {
+                Ok(with_error) = unblocked => loop {
+                    // This uses another connection, so it has no effect if it overtakes the request.
                     self.unblock(owner, id, with_error).await;
-                    asked.await
-                }
+                    if let Ok(answer) = time::timeout(UNBLOCK_INTERVAL, &mut asked).await {
+                        break answer;
+                    }
+                },
             }
         };
         answer.map(|replies| (connection, replies))

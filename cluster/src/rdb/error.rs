@@ -9,6 +9,9 @@ pub enum Error {
     /// The data violates the format.
     #[error("the data is corrupted: {0}")]
     Damaged(&'static str),
+    /// The file cannot be read.
+    #[error("cannot read the snapshot: {0}")]
+    Io(String),
     /// The data is valid but unsupported.
     #[error("this node does not support {0}")]
     Lacks(String),
@@ -22,4 +25,10 @@ pub enum Error {
         /// The underlying error.
         error: Box<Error>,
     },
+}
+
+impl From<std::io::Error> for Error {
+    fn from(error: std::io::Error) -> Error {
+        Error::Io(error.to_string())
+    }
 }

@@ -19,7 +19,7 @@ pub fn check_input(bytes: &[u8]) -> usize {
         entries.extend(restore(b"k", &payload, NEVER, 0));
         let sources = libraries::restore(&payload).unwrap_or_default();
         assert!(libraries::split(&libraries::join(&sources)).eq(sources.iter().map(Vec::as_slice)));
-        if let Ok(mut reader) = SnapshotReader::open(&[version.header().as_bytes(), bytes].concat(), 0) {
+        if let Ok(mut reader) = SnapshotReader::open(&[version.header().as_bytes(), bytes].concat()[..], 0) {
             while reader.advance() == Ok(true) {}
             entries.append(&mut reader.snapshot.entries);
         }

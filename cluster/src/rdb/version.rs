@@ -1,6 +1,6 @@
 //! RDB format versions and checksums.
 
-use crc::{CRC_64_REDIS, Crc, Table};
+use crc::{CRC_64_REDIS, Crc, Digest, Table};
 
 use super::error::Error;
 
@@ -13,6 +13,9 @@ pub(super) const HEADER_BYTES: usize = 9;
 pub(super) fn checksum(bytes: &[u8]) -> [u8; 8] {
     CRC.checksum(bytes).to_le_bytes()
 }
+
+/// A checksum that is computed incrementally.
+pub(super) type RunningChecksum = Digest<'static, u64, Table<16>>;
 
 /// A supported format version. After version 11, Redis and Valkey use the same codes for different types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +46,13 @@ impl Version {
     /// Returns the file header, which is [`HEADER_BYTES`] bytes long.
     pub(super) fn header(self) -> String {
         if self == Version::VALKEY { format!("VALKEY{:03}", self.0) } else { format!("REDIS{:04}", self.0) }
+    }
+
+    /// Starts a file's checksum with this version's header.
+    pub(super) fn begin_checksum(self) -> RunningChecksum {
+        let mut checksum = CRC.digest();
+        checksum.update(self.header().as_bytes());
+        checksum
     }
 
     /// Parses the version from a payload's footer.

@@ -3,11 +3,15 @@
 //!
 //! The stream position is kept only in memory, so a dropped link resumes where it left off but a restart
 //! needs a new snapshot.
+//!
+//! A snapshot may be larger than memory. It is stored in an unlinked file and read twice: once to validate
+//! it, and once to load it.
 
-use std::io;
+use std::io::{self, Seek, Write};
 
 use bytes::{Buf, BytesMut};
 use persistence::Store;
+use rustidocs_runtime::fs::{self, File, OpenOptions};
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::nonblocking::READ_BYTES;
 use rustidocs_runtime::task::yield_now;
@@ -20,7 +24,10 @@ use tokio::sync::watch;
 use super::handshake::{self, HandshakeError};
 use crate::command::{Args, Clock};
 use crate::commit::import::Import;
+use crate::keyspace::cold::Spill;
+use crate::log::damage::log_dir;
 use crate::node::Node;
+use crate::node::cold_threshold::cold_threshold;
 use crate::node::role::{ForeignLink, LinkState, ReplicationRole};
 use crate::rdb::file::{Snapshot, SnapshotReader};
 use crate::topology::PrimaryAddress;
@@ -39,8 +46,11 @@ const LINE_BYTES_MAX: usize = 1_024;
 /// Length of the EOF marker for a snapshot of unknown size, in bytes.
 const MARK_BYTES: usize = 40;
 
-/// Number of keys to read or store between checks of the elapsed time.
-const KEYS_AT_ONCE: usize = 1_024;
+/// Number of bytes of entries to read or store between checks of the elapsed time.
+const BATCH_BYTES: usize = 256 * 1024;
+
+/// Number of batches to store before moving values to disk.
+const BATCHES_PER_SPILL: usize = 32;
 
 /// The reason a link closed.
 #[derive(Debug, thiserror::Error)]
@@ -108,8 +118,47 @@ struct Follower<'f> {
     may_replace: bool,
 }
 
-/// A snapshot with its position in the primary's stream.
-type FullSync = ((String, u64), Snapshot);
+/// A snapshot that has been validated.
+struct FullSync {
+    /// Its position in the primary's stream.
+    position: (String, u64),
+    file: File,
+    /// Its contents, without the keys.
+    metadata: Snapshot,
+    keys: usize,
+}
+
+/// Creates the file that holds a snapshot until it is loaded.
+fn create_unlinked_file(node: &Node) -> io::Result<File> {
+    let path = log_dir(&node.config()).join("incoming-snapshot");
+    let file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path)?;
+    fs::remove_file(&path)?;
+    Ok(file)
+}
+
+fn storage_error(error: io::Error) -> LinkError {
+    fatal_error(format!("cannot store the snapshot on disk: {error}"))
+}
+
+fn open_snapshot<'f>(node: &Node, mut file: &'f File) -> Result<SnapshotReader<&'f File>, LinkError> {
+    file.rewind().map_err(storage_error)?;
+    let clock = Clock::at(time::now_ms(), &node.config()).initial_access_clock();
+    SnapshotReader::open(file, clock).map_err(fatal_error)
+}
+
+/// Replaces the reader's entries with the next batch. Returns false if that is the last batch.
+fn read_batch(reader: &mut SnapshotReader<&File>) -> Result<bool, LinkError> {
+    reader.snapshot.entries.clear();
+    let mut bytes = 0;
+    while bytes < BATCH_BYTES {
+        let index = reader.snapshot.entries.len();
+        if !reader.advance().map_err(fatal_error)? {
+            return Ok(false);
+        }
+        bytes += reader.snapshot.entries.get(index).map_or(0, |entry| entry.memory());
+    }
+    Ok(true)
+}
 
 impl<'f> Follower<'f> {
     /// Connects and replicates until an error occurs or the node's role changes.
@@ -123,8 +172,8 @@ impl<'f> Follower<'f> {
             _ = roles.changed() => return Ok(()),
             opened = self.open(source) => opened?,
         };
-        if let Some((position, snapshot)) = full_sync {
-            self.replace_dataset(&mut connection, position, snapshot).await?;
+        if let Some(full_sync) = full_sync {
+            self.replace_dataset(&mut connection, full_sync).await?;
         }
         self.node.replication.link.lock().last_error = None;
         self.import.abandon_transaction();
@@ -186,42 +235,56 @@ impl<'f> Follower<'f> {
             _ => return Err(HandshakeError::Rejected(answer.trim_start_matches('-').to_owned()).into()),
         };
         node.replication.link.lock().state = LinkState::Sync;
-        let bytes = connection.read_snapshot().await?;
-        let clock = Clock::at(time::now_ms(), &node.config()).initial_access_clock();
-        let mut reader = SnapshotReader::open(&bytes, clock).map_err(fatal_error)?;
-        while reader.advance().map_err(fatal_error)? {
-            if reader.snapshot.entries.len().is_multiple_of(KEYS_AT_ONCE) {
-                connection.keep_alive().await;
-            }
+        let file = create_unlinked_file(node).map_err(storage_error)?;
+        connection.read_snapshot(&file).await?;
+
+        let mut reader = open_snapshot(node, &file)?;
+        let mut keys = 0;
+        let mut has_more = true;
+        while has_more {
+            has_more = read_batch(&mut reader)?;
+            self.import.check(&reader.snapshot).map_err(fatal_error)?;
+            keys += reader.snapshot.entries.len();
+            connection.keep_alive().await;
         }
-        let snapshot = reader.snapshot;
-        self.import.check(&snapshot).map_err(fatal_error)?;
+        let metadata = Snapshot { entries: Vec::new(), ..reader.snapshot };
+
         let is_known = self.position.as_ref().is_some_and(|(id, _)| *id == position.0);
-        if snapshot.entries.is_empty() && !node.keyspace.is_empty() && !is_known && !self.may_replace {
+        if keys == 0 && !node.keyspace.is_empty() && !is_known && !self.may_replace {
             let why =
                 "this node has keys, but the primary is empty (it may have restarted without its data files)";
             return Err(fatal_error(format!("{why}. Run REPLICAOF again to discard this node's keys")));
         }
-        Ok((connection, Some((position, snapshot))))
+        Ok((connection, Some(FullSync { position, file, metadata, keys })))
     }
 
     /// Replaces all data with a snapshot. Reads are not served until this completes.
     async fn replace_dataset(
         &mut self,
         connection: &mut Connection<'_>,
-        position: (String, u64),
-        mut snapshot: Snapshot,
+        FullSync { position, file, metadata, keys }: FullSync,
     ) -> Result<(), LinkError> {
-        let (replication, keys) = (&self.node.replication, snapshot.entries.len());
+        let Node { replication, keyspace, .. } = self.node;
+        let mut reader = open_snapshot(self.node, &file)?;
         self.position = None;
-        replication.begin_snapshot_import(self.store, &self.node.keyspace).map_err(fatal_error)?;
-        self.import.begin(&snapshot).map_err(fatal_error)?;
-        for (index, entry) in std::mem::take(&mut snapshot.entries).into_iter().enumerate() {
-            self.import.insert(entry).map_err(fatal_error)?;
-            if index.is_multiple_of(KEYS_AT_ONCE) {
-                connection.keep_alive().await;
+        replication.begin_snapshot_import(self.store, keyspace).map_err(fatal_error)?;
+        self.import.begin(&metadata).map_err(fatal_error)?;
+
+        for batch in 1_usize.. {
+            let has_more = read_batch(&mut reader)?;
+            for entry in reader.snapshot.entries.drain(..) {
+                self.import.insert(entry).map_err(fatal_error)?;
             }
+            if !has_more {
+                break;
+            }
+            // The background thread alone would fall behind.
+            if batch.is_multiple_of(BATCHES_PER_SPILL) {
+                keyspace.spill(cold_threshold(&self.node.config(), keyspace), Spill::All);
+            }
+            connection.keep_alive().await;
         }
+
         self.store.mark_complete().map_err(fatal_error)?;
         replication.finish_replace();
         (self.position, self.may_replace) = (Some(position), false);
@@ -341,28 +404,35 @@ impl Connection<'_> {
         }
     }
 
-    /// Reads a snapshot, either length-prefixed or enclosed in matching markers.
-    async fn read_snapshot(&mut self) -> Result<BytesMut, LinkError> {
+    /// Copies a snapshot to a file. It is either length-prefixed or enclosed in matching markers.
+    async fn read_snapshot(&mut self, file: &File) -> Result<(), LinkError> {
         let line = self.read_line().await?;
-        let (size, mark_bytes) = match line.strip_prefix("$EOF:").map(str::as_bytes) {
-            Some(mark) if mark.len() == MARK_BYTES => {
+        if let Some(mark) = line.strip_prefix("$EOF:").filter(|mark| mark.len() == MARK_BYTES) {
+            loop {
+                self.move_input(self.input.len().saturating_sub(MARK_BYTES), file)?;
                 // Nothing follows the marker until this node acks.
-                while !self.input.ends_with(mark) {
-                    self.read().await?;
+                if self.input == mark.as_bytes() {
+                    self.input.clear();
+                    return Ok(());
                 }
-                (self.input.len() - MARK_BYTES, MARK_BYTES)
+                self.read().await?;
             }
-            _ => (
-                line.strip_prefix('$').and_then(|size| size.parse().ok()).ok_or(HandshakeError::Protocol)?,
-                0,
-            ),
-        };
-        while self.input.len() < size {
+        }
+
+        let size = line.strip_prefix('$').and_then(|size| size.parse().ok());
+        let mut missing: usize = size.ok_or(HandshakeError::Protocol)?;
+        while self.input.len() < missing {
+            missing -= self.input.len();
+            self.move_input(self.input.len(), file)?;
             self.read().await?;
         }
-        // Copy the remainder so it does not keep the snapshot's buffer alive.
-        let rest = BytesMut::from(&self.input[size + mark_bytes..]);
-        self.input.truncate(size);
-        Ok(std::mem::replace(&mut self.input, rest))
+        self.move_input(missing, file)
+    }
+
+    /// Moves the first bytes of the input to a file.
+    fn move_input(&mut self, bytes: usize, mut file: &File) -> Result<(), LinkError> {
+        file.write_all(&self.input[..bytes]).map_err(storage_error)?;
+        self.input.advance(bytes);
+        Ok(())
     }
 }

@@ -228,12 +228,8 @@ async fn wait_for_replicas(node: &Node, all: bool, promotions: u64) -> Result<()
         // The replicas received this generation during or after the local log write, so it is usually on the
         // local disk by now.
         store.wait_durable(generation).await.map_err(|error| error.to_string())?;
-        let replicas = || match &node.bus {
-            None => feeds.all().len(),
-            Some(bus) => bus.read(|engine| engine.topology().replicas(engine.topology().my_id()).count()),
-        };
-        if all || node.bus.is_none() {
-            let needed = replicas();
+        if all && let Some(bus) = &node.bus {
+            let needed = bus.read(|engine| engine.topology().replicas(engine.topology().my_id()).count());
             feeds.wait_until(|feeds| feeds.count_durable(generation) >= needed).await;
         }
         if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_LONGER_PRIMARY.to_owned()) }

@@ -32,6 +32,8 @@ pub enum BlockReason {
     Keys(KeyWait),
     /// Waiting for a deferred reply (WAITAOF, SAVE, DEBUG SLEEP).
     Reply(DeferredReply),
+    /// Waiting for a deferred reply, after which the connection closes (SYNC).
+    LastReply(DeferredReply),
     /// The connection has become a replication link and stays blocked until it closes.
     ReplicaLink(Box<ReplicaState>),
     /// Waiting for another node to reply on a dedicated connection.

@@ -51,6 +51,9 @@ const REFUSAL_MS: u64 = 1_000;
 enum CloseReason {
     /// The client disconnected.
     Gone,
+    /// The client has stopped sending, and no more requests can run. It may still be reading, so pending
+    /// replies are sent first.
+    InputEnded,
     /// The client quit, violated the protocol, or was killed. Pending replies are sent first.
     Asked,
 }
@@ -213,8 +216,10 @@ impl Connection {
                 Ok(suspend) => self.wait(suspend).await,
                 Err(reason) => Err(reason),
             };
-            if let Err(reason) = stopped {
-                return reason;
+            match stopped {
+                Ok(()) => {}
+                Err(CloseReason::InputEnded) => self.closing = true,
+                Err(reason) => return reason,
             }
         }
     }
@@ -272,7 +277,7 @@ impl Connection {
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer)).map_err(|_| CloseReason::Gone)?;
         let filled = buffer.filled().len();
         if filled == 0 {
-            return Poll::Ready(Err(CloseReason::Gone));
+            return Poll::Ready(Err(self.end_of_input()));
         }
         self.session.client.traffic.read(filled);
 
@@ -502,11 +507,17 @@ impl Connection {
         Poll::Ready(Ok(()))
     }
 
+    /// Returns the meaning of an empty read. In-process clients never half-close their connections.
+    fn end_of_input(&self) -> CloseReason {
+        if matches!(self.stream, Socket::Local(_)) { CloseReason::Gone } else { CloseReason::InputEnded }
+    }
+
     /// Reads more data into `input`.
     fn poll_read_more(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         let read = ready!(pin!(self.stream.read_buf(&mut self.input)).poll(cx));
         match read {
-            Ok(0) | Err(_) => Poll::Ready(Err(CloseReason::Gone)),
+            Ok(0) => Poll::Ready(Err(self.end_of_input())),
+            Err(_) => Poll::Ready(Err(CloseReason::Gone)),
             Ok(bytes) => {
                 self.session.client.traffic.read(bytes);
                 Poll::Ready(Ok(()))

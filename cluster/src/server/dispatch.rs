@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::Generation;
+use rustidocs_runtime::time;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::resp::{inline, write};
 
@@ -56,8 +57,8 @@ pub(super) struct BatchOutcome {
     pub(super) promotions: Option<u64>,
 }
 
-/// Requests that arrived together on a connection. They share one timestamp, configuration and
-/// consistency level.
+/// Requests that arrived together on a connection. They share one configuration and consistency level.
+/// They also share a timestamp, which is renewed after slow commands.
 pub(super) struct RequestBatch<'b> {
     pub(super) node: &'b Arc<Node>,
     pub(super) config: Arc<Config>,
@@ -303,6 +304,9 @@ impl<'b> RequestBatch<'b> {
             monitor::feed(self.node, session, found, &args, Caller::Client);
         }
         self.timing.begin(found, &args, &self.node.stats);
+        if self.timing.take_tick() {
+            self.clock.now_ms = time::now_ms();
+        }
         if let Some(tracking) = &session.tracking {
             tracking.track_before_run(found.spec, &args);
         }

@@ -9,6 +9,7 @@ use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{PARTITIONS, TLS_FILES_LOOK_MS};
 
 use super::{access, invalidation, tracking};
+use crate::bus::until_next_second;
 use crate::command::pending_effects::PendingEffects;
 use crate::commit;
 use crate::config::validated::EvictionCriterion;
@@ -22,12 +23,6 @@ const EXPIRE_EVERY_MS: u64 = 100;
 /// microseconds.
 const EXPIRE_KEYS_MAX: usize = 256;
 
-/// Interval between checks for user changes, in milliseconds.
-const USERS_EVERY_MS: u64 = 100;
-
-/// Interval between idle client checks, in milliseconds.
-const IDLE_EVERY_MS: u64 = 1_000;
-
 /// Starts the housekeeping tasks.
 pub fn start(node: &Arc<Node>) {
     let sieve = node.config().maxmemory_policy.by == EvictionCriterion::Sieve;
@@ -38,22 +33,25 @@ pub fn start(node: &Arc<Node>) {
         node.workers.spawn_on(worker, expire_keys(Arc::clone(node), worker, sieve));
     }
     node.workers.spawn_on(0, disconnect_idle(Arc::clone(node)));
-    node.workers.spawn_on(0, disconnect_revoked(Arc::clone(node)));
     node.workers.spawn_on(0, reload_certificates(Arc::clone(node)));
     node.workers.spawn_on(0, invalidation::run(Arc::clone(node)));
 }
 
-/// Disconnects clients whose user or channel permissions were revoked. Replicas receive ACL changes through
-/// the log.
-async fn disconnect_revoked(node: Arc<Node>) {
-    let mut seen = node.users.version(&node.keyspace.globals);
-    loop {
-        time::sleep(Duration::from_millis(USERS_EVERY_MS)).await;
-        let version = node.users.version(&node.keyspace.globals);
-        if std::mem::replace(&mut seen, version) != version {
-            access::close_revoked(&node, None);
+/// Waits until the next expiry check. A node that is alone sleeps while nothing is due, because on an idle
+/// node, waking up is what takes CPU time.
+async fn wait_for_work(node: &Node, worker: usize) {
+    let shortest = time::sleep(Duration::from_millis(EXPIRE_EVERY_MS));
+    if node.is_alone() {
+        let now_ms = time::now_ms();
+        let mut due_ms = now_ms + until_next_second().as_millis() as u64;
+        let alarm = node.keyspace.alarm.set(due_ms);
+        for index in (worker..PARTITIONS).step_by(node.workers.len()) {
+            node.scripts.wait_idle().await;
+            due_ms = due_ms.min(node.keyspace.lock(index).next_housekeeping_ms(due_ms));
         }
+        let _ = time::timeout(Duration::from_millis(due_ms.saturating_sub(now_ms)), alarm).await;
     }
+    shortest.await;
 }
 
 /// Reloads certificate files when they change.
@@ -80,11 +78,18 @@ async fn reload_certificates(node: Arc<Node>) {
 }
 
 /// Expires keys in the partitions whose index modulo the worker count is `worker`. Also wakes clients blocked
-/// on slots that have moved, and handles switching to and from SIEVE.
+/// on slots that have moved, and handles switching to and from SIEVE. Worker 0 disconnects the clients whose
+/// permissions were revoked by an ACL change that arrived through the log.
 async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
+    let mut users_version = node.users.version(&node.keyspace.globals);
     loop {
-        time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
+        wait_for_work(&node, worker).await;
+        let version = node.users.version(&node.keyspace.globals);
+        if worker == 0 && std::mem::replace(&mut users_version, version) != version {
+            access::close_revoked(&node, None);
+        }
+
         node.keyspace.update_size();
         let (config, now_ms, mut busy) = (node.config(), time::now_ms(), Duration::ZERO);
         let sieve = config.maxmemory_policy.by == EvictionCriterion::Sieve;
@@ -122,7 +127,7 @@ async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
 /// clients. Also samples traffic and memory.
 async fn disconnect_idle(node: Arc<Node>) {
     loop {
-        time::sleep(Duration::from_millis(IDLE_EVERY_MS)).await;
+        time::sleep(until_next_second()).await;
         node.stats.rates.lock().sample(node.clients.traffic());
         node.stats.sample_memory(commit::eviction::used_memory(&node));
         let timeout_ms = node.config().timeout_s * 1_000;

@@ -1,8 +1,9 @@
 //! Runs invalidations one at a time, deleting keys that match a pattern across the cluster.
 //!
 //! The scan iterates over slots, not nodes. Each step is a DELMATCH forwarded to the slot's current owner, so
-//! a key is not missed if it moves to a node that was already scanned. Steps run at QUORUM, so a failover
-//! cannot bring a deleted key back. Steps are idempotent, so any step with an unknown result is retried.
+//! a key is not missed if it moves to a node that was already scanned. In a cluster, steps run at QUORUM, so
+//! a failover cannot bring a deleted key back. Steps are idempotent, so any step with an unknown result is
+//! retried.
 //!
 //! Each round of steps waits for the disks of a primary and its replicas, which takes much longer than
 //! scanning an empty slot. Rounds therefore cover more slots where the slots have few keys.
@@ -121,7 +122,8 @@ struct Round<'r> {
 impl Round<'_> {
     async fn run(&mut self, node: &Arc<Node>) -> Result<(), CallError> {
         let mut client = LocalClient::open(node, self.invalidation.peer, self.invalidation.local, None)?;
-        if node.log.store().is_some() && node.config().consistency == Consistency::One {
+        let has_log = node.log.store().is_some();
+        if has_log && node.bus.is_some() && node.config().consistency == Consistency::One {
             client.set_consistency(Consistency::Quorum).await?;
         }
         client.call(&[b"SELECT", self.invalidation.database.number().to_string().as_bytes()]).await?;
@@ -144,6 +146,9 @@ impl Round<'_> {
                 Err(error) => return Err(error),
             }
             self.open.push_back(slot);
+        }
+        if has_log && node.bus.is_none() {
+            client.call(&[b"WAITAOF", b"1", b"0", b"0"]).await?;
         }
         Ok(())
     }

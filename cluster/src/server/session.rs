@@ -113,6 +113,8 @@ pub enum ReplyMode {
 pub struct SnapshotOptions {
     /// True if the client requested only a snapshot, without the subsequent stream of writes.
     pub rdb_only: bool,
+    /// True if the client has described itself as a replica does, and therefore expects a stream of writes.
+    pub is_replica: bool,
     /// True if the snapshot should contain functions but no keys.
     pub functions_only: bool,
 }

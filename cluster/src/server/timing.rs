@@ -25,9 +25,14 @@ const LONG_BYTES: u64 = 4 * 1024;
 /// If `slowlog-log-slower-than` is below this many microseconds, every command is timed individually.
 const PRECISE_US: u64 = 1_000;
 
+/// Execution time after which a batch reads the wall clock again.
+const TICK: Duration = Duration::from_millis(1);
+
 /// Timing state for one batch.
 pub(super) struct CommandTiming {
     since: Instant,
+    /// Execution time measured since the last [`TICK`].
+    since_tick: Duration,
     /// The statistics row of the last command.
     row: Option<usize>,
     /// Number of times the most recent command has been called since the time stored in `since`.
@@ -47,6 +52,7 @@ impl CommandTiming {
         let precise = config.slow_log.threshold < PRECISE_US;
         CommandTiming {
             since: Instant::now(),
+            since_tick: Duration::ZERO,
             row: None,
             calls: 0,
             precise,
@@ -93,11 +99,22 @@ impl CommandTiming {
         let now = Instant::now();
         let took = now - self.since;
         self.since = now;
+        self.since_tick += took;
         if self.has_metrics {
             stats.command_durations.observe(self.calls, took);
         }
         stats.record_calls(row, std::mem::take(&mut self.calls), took);
         took
+    }
+
+    /// Returns true if commands have run for a [`TICK`] since it last returned true. Does not read the clock.
+    #[inline]
+    pub(super) fn take_tick(&mut self) -> bool {
+        let is_due = self.since_tick >= TICK;
+        if is_due {
+            self.since_tick = Duration::ZERO;
+        }
+        is_due
     }
 
     /// Returns the last command's row index plus one, or 0 if no command has run.

@@ -32,6 +32,7 @@ use shared::slot_set::SlotSet;
 pub use self::claim_responder::{run_claim_responder, wait_for_in_flight_keys};
 pub use self::claims::run_claims;
 use crate::bus::Bus;
+use crate::bus::until_next_second;
 use crate::commit;
 use crate::node::Node;
 
@@ -96,7 +97,7 @@ pub async fn run(node: Arc<Node>) {
 pub async fn complete_transfers(node: Arc<Node>) {
     let Some(bus) = node.bus.clone() else { return };
     loop {
-        time::sleep(Duration::from_millis(LOOK_MS)).await;
+        time::sleep(if node.is_alone() { until_next_second() } else { Duration::from_millis(LOOK_MS) }).await;
         for id in bus.read(|engine| engine.unfinished_transfers()) {
             let timeout = node.config().peer_timeout();
             let (known, saved) =

@@ -211,7 +211,7 @@ fn mtime_s(path: &Path) -> Option<u64> {
 fn snapshot_time_s(path: &Path) -> Option<u64> {
     let mut head = Vec::new();
     fs::File::open(path).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
-    let mut reader = SnapshotReader::open(&head, 0).ok()?;
+    let mut reader = SnapshotReader::open(&head[..], 0).ok()?;
     while reader.advance() == Ok(true) {}
     Some(reader.snapshot.taken_s)
 }
@@ -256,13 +256,14 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
 /// Imports the snapshot at the start of `bytes` and returns the remainder.
 fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) -> Result<&'b [u8], String> {
     let clock = Clock::at(time::now_ms(), config).initial_access_clock();
-    let mut reader = SnapshotReader::open(bytes, clock).map_err(|error| error.to_string())?;
+    let mut unread = bytes;
+    let mut reader = SnapshotReader::open(&mut unread, clock).map_err(|error| error.to_string())?;
     while reader.advance().map_err(|error| error.to_string())? {}
-    let rest = reader.rest();
+    let buffered = reader.buffered_bytes();
     import.check(&reader.snapshot)?;
     import.begin(&reader.snapshot)?;
     reader.snapshot.entries.into_iter().try_for_each(|entry| import.insert(entry))?;
-    Ok(rest)
+    Ok(&bytes[bytes.len() - unread.len() - buffered..])
 }
 
 /// Replays an append-only file. Returns false if it ends mid-command or mid-transaction.

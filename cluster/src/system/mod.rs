@@ -1,8 +1,10 @@
 //! Host and process information.
 //!
 //! - [`logging`]: the process's event log.
+//! - [`memory`]: the memory that is still available.
 
 pub mod logging;
+pub mod memory;
 
 use std::path::Path;
 

@@ -2,13 +2,14 @@
 //!
 //! # Layout
 //!
-//! - [`range`]: recovers one range.
+//! - [`range`]: recovers one range. [`live`]: replays one while the store is in use.
 //! - [`create`]: creates a store.
 //! - [`report`]: recovery results.
 //! - [`repair`]: detects and repairs corruption. [`salvage`]: repairs one range. [`rebuild`]: repairs its
 //!   log.
 
 mod create;
+pub(crate) mod live;
 mod range;
 mod rebuild;
 pub(crate) mod repair;

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //!
-//! - [`fs`]: blocking file and directory operations.
+//! - [`fs`]: blocking file and directory operations. [`owner`]: switches from root to the data's owner.
 //! - [`mod@net`]: connections and listeners. [`nonblocking`]: non-blocking reads and writes.
 //! - [`tcp`]: plain sockets. [`tls`]: encryption. [`unix`]: Unix sockets.
 //! - [`task`]: spawns tasks and threads.
@@ -19,6 +19,7 @@ pub mod clock;
 pub mod fs;
 pub mod net;
 pub mod nonblocking;
+pub mod owner;
 pub mod rng;
 #[cfg(feature = "sim")]
 pub mod sim;

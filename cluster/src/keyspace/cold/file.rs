@@ -1,6 +1,7 @@
 //! The file that holds cold values. Like swap space, it is never synced and does not outlive the process.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 use rustidocs_runtime::{SIMULATED, rng};
+use shared::slot::Slot;
 
 /// A value that is used at least this often stays in memory, in milliseconds.
 pub(super) const HOT_MS: u64 = if SIMULATED { 20 } else { 5_000 };
@@ -22,7 +24,7 @@ const HOT_READS: u8 = 4;
 
 /// A cold value cannot be read, or does not match its checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("A value cannot be read from disk. Restart the node to restore it from the log.")]
+#[error("A value cannot be read from disk. The node is restoring it from the log; try again shortly.")]
 pub struct Unreadable;
 
 /// The result of reading a cold value. While it exists, further reads of that value do not access the disk.
@@ -37,6 +39,22 @@ pub struct ColdStats {
     pub reads: AtomicU64,
     /// Number of reads that failed.
     pub errors: AtomicU64,
+    /// Number of damaged values that were restored from the log.
+    pub repaired: AtomicU64,
+    /// Number of values that are waiting for repair, by slot.
+    damaged: Mutex<BTreeMap<Slot, u64>>,
+}
+
+impl ColdStats {
+    /// Returns the number of values that are waiting for repair.
+    pub fn damaged_count(&self) -> u64 {
+        self.damaged.lock().values().sum()
+    }
+
+    /// Returns the slots of those values, in order.
+    pub fn damaged_slots(&self) -> Vec<Slot> {
+        self.damaged.lock().keys().copied().collect()
+    }
 }
 
 /// An unlinked file, divided into extents that each hold one value.
@@ -62,7 +80,7 @@ impl ColdFile {
         Ok(Arc::new(ColdFile { file, dir: dir.to_owned(), stats, end, released, free }))
     }
 
-    pub(super) fn write(self: &Arc<Self>, value: &[u8]) -> io::Result<ColdString> {
+    pub(super) fn write(self: &Arc<Self>, slot: Slot, value: &[u8]) -> io::Result<ColdString> {
         // Rewriting one of the 16 ranges temporarily needs space for a second copy of it.
         if fs::free_bytes(&self.dir)? < FREE_BYTES_MIN + self.stats.bytes.load(Ordering::Relaxed) / 8 {
             return Err(io::Error::other("the disk is almost full"));
@@ -71,7 +89,8 @@ impl ColdFile {
         let reused = self.free.lock().get_mut(&extent_bytes(len)).and_then(Vec::pop);
         let offset = reused.unwrap_or_else(|| self.end.fetch_add(extent_bytes(len), Ordering::Relaxed));
         self.stats.bytes.fetch_add(len as u64, Ordering::Relaxed);
-        let cold = ColdString { file: Arc::clone(self), offset, len, checksum, usage: Mutex::default() };
+        let usage = Usage { loaded: Weak::new(), read_ms: 0, recent_reads: 0, slot, is_damaged: false };
+        let cold = ColdString { file: Arc::clone(self), offset, len, checksum, usage: Mutex::new(usage) };
         self.file.write_all_at(value, offset).map(|()| cold)
     }
 
@@ -113,12 +132,16 @@ pub struct ColdString {
     usage: Mutex<Usage>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Usage {
     loaded: Weak<Result<Vec<u8>, Unreadable>>,
     /// The time of the last read, in Unix milliseconds.
     read_ms: u64,
     recent_reads: u8,
+    /// The slot whose log contains the value. It is stored here because it fits in the padding.
+    slot: Slot,
+    /// True once a read has failed.
+    is_damaged: bool,
 }
 
 impl ColdString {
@@ -158,10 +181,18 @@ impl ColdString {
             }
         };
         let mut usage = self.usage.lock();
+        if result.is_err() && !std::mem::replace(&mut usage.is_damaged, true) {
+            *self.file.stats.damaged.lock().entry(usage.slot).or_default() += 1;
+        }
         // Another client may have loaded the value in the meantime, and relies on finding it here.
         let loaded = usage.loaded.upgrade().unwrap_or_else(|| Arc::new(result));
         usage.loaded = Arc::downgrade(&loaded);
         loaded
+    }
+
+    /// Returns true if this value is damaged, and `copy` is what it should contain.
+    pub(super) fn is_repaired_by(&self, copy: &[u8]) -> bool {
+        self.usage.lock().is_damaged && copy.len() == self.len && string_digest(copy) == self.checksum
     }
 
     /// Records a read by a command. Returns true if the value has become hot.
@@ -176,6 +207,15 @@ impl ColdString {
 
 impl Drop for ColdString {
     fn drop(&mut self) {
+        let usage = self.usage.get_mut();
+        if usage.is_damaged
+            && let Entry::Occupied(mut count) = self.file.stats.damaged.lock().entry(usage.slot)
+        {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
         self.file.stats.bytes.fetch_sub(self.len as u64, Ordering::Relaxed);
         self.file.released.lock().push(self.offset..self.offset + extent_bytes(self.len));
     }

@@ -21,10 +21,10 @@ use shared::slot::Slot;
 
 use self::file::{ColdFile, HOT_MS};
 pub use self::file::{ColdStats, ColdString, Loaded, Unreadable, string_digest};
-use super::entry::{KeyEntry, StrEntry};
+use super::Keyspace;
+use super::entry::{KeyEntry, KeyExpiry, StrEntry};
 use super::sieve::Ticket;
 use super::value::Value;
-use super::{Keyspace, PartitionStats};
 
 /// Sizes of the strings that are spilled, in bytes. Copying a larger one would hold its lock for too long.
 pub const COLD_VALUE_BYTES: RangeInclusive<usize> = (if SIMULATED { 1 } else { 2 * 1024 })..=32 * 1024 * 1024;
@@ -50,12 +50,12 @@ pub struct ColdValues {
 }
 
 impl ColdValues {
-    fn write(&self, value: &[u8]) -> io::Result<ColdString> {
+    fn write(&self, slot: Slot, value: &[u8]) -> io::Result<ColdString> {
         if let Some(file) = self.file.get() {
-            return file.write(value);
+            return file.write(slot, value);
         }
         let created = ColdFile::create(&self.dir, Arc::clone(&self.stats))?;
-        self.file.get_or_init(|| created).write(value)
+        self.file.get_or_init(|| created).write(slot, value)
     }
 }
 
@@ -90,15 +90,42 @@ impl Keyspace {
         partition.at(slot, partition.find(slot, key)?)?.as_cold().cloned()
     }
 
-    /// Erases removed values from the disk, and spills strings if the entries use more than `threshold` bytes
-    /// of memory. Returns true if any were spilled. Blocks on disk I/O, but never while holding a lock.
+    /// Replaces a slot's damaged values with those in `intact`, if their checksums match. Returns the number
+    /// of values that were repaired.
+    pub fn repair_cold_values(&self, slot: Slot, intact: &Keyspace) -> u64 {
+        let mut repaired = 0;
+        for copy in intact.lock(slot.partition()).table(slot).iter() {
+            let Some(value) = copy.as_string() else { continue };
+            let mut partition = self.lock_in_background(slot.partition());
+            if let Some(position) = partition.find(slot, copy.key())
+                && let Some(entry) = partition.at(slot, position)
+                && entry.as_cold().is_some_and(|cold| cold.is_repaired_by(&value))
+            {
+                let clock = entry.clock();
+                partition.put_string(slot, position, copy.key(), &value, KeyExpiry::Keep, clock);
+                repaired += 1;
+            }
+        }
+        self.cold.stats.repaired.fetch_add(repaired, Ordering::Relaxed);
+        repaired
+    }
+
+    /// Erases removed values from the disk, and spills strings until the entries use at most `threshold`
+    /// bytes. Returns true if any were spilled. Blocks on disk I/O, but never while holding a lock.
     pub fn spill(&self, threshold: usize, which: Spill) -> bool {
         self.cold.file.get().inspect(|file| file.reclaim());
-        let mut may_spill = self.stats().map(PartitionStats::memory).sum::<usize>() > threshold;
+        let mut excess = self.entry_bytes().saturating_sub(threshold);
         let (now, mut has_spilled) = (Instant::now(), false);
         for index in 0..PARTITIONS {
-            let listed = self.lock_in_background(index).spill_queue.checks.len();
+            let partition = self.lock_in_background(index);
+            let listed = partition.spill_queue.checks.len();
+            let is_mostly_stale = listed > 2 * partition.len();
+            drop(partition);
             for _ in 0..listed {
+                let may_spill = excess > 0;
+                if !may_spill && !is_mostly_stale {
+                    break;
+                }
                 let mut partition = self.lock_in_background(index);
                 let checks = &mut partition.spill_queue.checks;
                 let due = checks.pop_front_if(|(at, _)| *at <= Some(now) || may_spill && which == Spill::All);
@@ -118,8 +145,9 @@ impl Keyspace {
                 partition.spill_queue.listed.remove(&ticket);
                 drop(partition);
                 if let Some(copy) = copy {
-                    may_spill = self.spill_string(ticket, &copy);
-                    has_spilled |= may_spill;
+                    let is_written = self.spill_string(ticket, &copy);
+                    excess = if is_written { excess.saturating_sub(KeyEntry::Str(copy).memory()) } else { 0 };
+                    has_spilled |= is_written;
                 }
             }
         }
@@ -130,7 +158,7 @@ impl Keyspace {
     /// Returns false if the write fails.
     fn spill_string(&self, ticket: Ticket, copy: &StrEntry) -> bool {
         let (slot, key, value) = (ticket.slot, copy.key(), copy.value());
-        let written = self.cold.write(&value);
+        let written = self.cold.write(slot, &value);
         if let (false, Err(error)) =
             (self.cold.is_failing.swap(written.is_err(), Ordering::Relaxed), &written)
         {

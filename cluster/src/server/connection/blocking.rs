@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::task::{Poll, ready};
+use std::task::{Context, Poll, ready};
 
 use persistence::AppendOutcome;
 use rustidocs_runtime::task;
@@ -35,6 +35,10 @@ use crate::topology::view::Ownership;
 
 /// Timeout for reading a request's cold values, in milliseconds.
 const COLD_READ_MS_MAX: u64 = 60_000;
+
+/// Maximum duration of one wait after a client has stopped sending, in milliseconds. A half-close cannot be
+/// distinguished from a disconnect, so without a limit, `WAIT 1 0` could leak the connection.
+const HALF_CLOSED_WAIT_MS_MAX: u64 = 60_000;
 
 /// Runs a task to completion, unless the client is killed first.
 async fn run_unless_killed<T>(client: &ClientInfo, task: impl Future<Output = T>) -> Option<T> {
@@ -79,6 +83,7 @@ impl Connection {
         let waits = matches!(
             blocked_on,
             BlockReason::Reply(_)
+                | BlockReason::LastReply(_)
                 | BlockReason::ClientPause(_)
                 | BlockReason::Dedicated(_)
                 | BlockReason::Relay(_)
@@ -91,9 +96,10 @@ impl Connection {
     }
 
     async fn wait_for_event(&mut self, blocked_on: BlockReason) -> Result<(), CloseReason> {
+        self.closing |= matches!(blocked_on, BlockReason::LastReply(_));
         match blocked_on {
             BlockReason::Keys(wait) => self.wait_for_keys(wait).await,
-            BlockReason::Reply(reply) => {
+            BlockReason::Reply(reply) | BlockReason::LastReply(reply) => {
                 let reply = self.drive_until(reply).await?;
                 self.reply(&reply);
                 Ok(())
@@ -139,7 +145,7 @@ impl Connection {
                     // The pause was lifted or expired. Either way, run the request.
                     time::timeout_at(until, ended).await.map(drop).ok();
                 };
-                self.drive_until(over).await
+                self.drive_while_sending(over).await
             }
         }
     }
@@ -165,7 +171,22 @@ impl Connection {
     }
 
     async fn run_dedicated(&mut self, request: DedicatedRequest) -> Result<(), CloseReason> {
-        let done = self.drive_until(Box::pin(request.run(Arc::clone(&self.node)))).await?;
+        let mut running = Box::pin(request.run(Arc::clone(&self.node)));
+        let done = match self.drive_while_sending(&mut running).await {
+            Err(CloseReason::InputEnded) => {
+                // Only the slot's owner knows whether the request has blocked or already has a result.
+                let unblock = self.session.client.unblock.lock().take();
+                if let Some(unblock) = unblock {
+                    let _finished = unblock.send(true);
+                }
+                let done = self.drive_half_closed(running).await?;
+                if done.reply.starts_with(b"-UNBLOCKED ") {
+                    return Err(CloseReason::InputEnded);
+                }
+                done
+            }
+            done => done?,
+        };
         self.reply(&done.reply);
         if done.forget {
             self.session.written = ForwardedWrites::default();
@@ -252,15 +273,19 @@ impl Connection {
                 () = wait_for_timeout(timeout) => WaitOutcome::Unblocked(false),
             }
         };
-        let woken = self.drive_until(woken).await;
+        let woken = self.drive_while_sending(woken).await;
         *self.session.client.unblock.lock() = None;
         // A slow script may be holding the locks.
         node.scripts.wait_idle().await;
         commit::dequeue(&node.keyspace, &wait);
         // The request may have been served between the deadline and this call. If so, use that result.
-        let (wake, with_error) = match woken? {
-            WaitOutcome::By(wake) => (wake, false),
-            WaitOutcome::Unblocked(with_error) => (wait.woken.try_recv().ok(), with_error),
+        let (wake, with_error) = match woken {
+            Ok(WaitOutcome::By(wake)) => (wake, false),
+            Ok(WaitOutcome::Unblocked(with_error)) => (wait.woken.try_recv().ok(), with_error),
+            Err(reason) => match (reason, wait.woken.try_recv()) {
+                (CloseReason::InputEnded, Ok(served @ WakeReason::Served { .. })) => (Some(served), false),
+                (reason, _) => return Err(reason),
+            },
         };
         match wake {
             Some(WakeReason::Served { reply, generation }) => {
@@ -312,18 +337,21 @@ impl Connection {
     /// connection may close before the future completes.
     async fn drive_until<T>(&mut self, future: impl Future<Output = T>) -> Result<T, CloseReason> {
         let mut future = pin!(future);
+        match self.drive_while_sending(&mut future).await {
+            Err(CloseReason::InputEnded) => Box::pin(self.drive_half_closed(future)).await,
+            result => result,
+        }
+    }
+
+    /// Like [`Connection::drive_until`], but gives up when the client stops sending. As in Redis, a client
+    /// that may have disconnected must not pop an element later, or write after a pause.
+    async fn drive_while_sending<T>(&mut self, future: impl Future<Output = T>) -> Result<T, CloseReason> {
+        let mut future = pin!(future);
         poll_fn(|cx| {
             if let Poll::Ready(result) = future.as_mut().poll(cx) {
                 return Poll::Ready(Ok(result));
             }
-            if self.held_back {
-                // Nothing may be sent ahead of held replies. The client can still be killed.
-                if self.session.client.outbox.poll_take(cx, &mut self.output, 0) == OutboxPoll::Closed {
-                    return Poll::Ready(Err(CloseReason::Asked));
-                }
-            } else {
-                let _sent = self.poll_pushes(cx)?;
-            }
+            self.send_while_waiting(cx)?;
             while self.input.len() < READ_BYTES {
                 self.input.reserve(READ_BYTES - self.input.len());
                 ready!(self.poll_read_more(cx))?;
@@ -332,5 +360,29 @@ impl Connection {
             Poll::Pending
         })
         .await
+    }
+
+    /// Awaits a future for a client that has stopped sending.
+    async fn drive_half_closed<T>(&mut self, future: impl Future<Output = T>) -> Result<T, CloseReason> {
+        let mut future = pin!(future);
+        let driven = poll_fn(|cx| {
+            self.send_while_waiting(cx)?;
+            future.as_mut().poll(cx).map(Ok)
+        });
+        let limit = Duration::from_millis(HALF_CLOSED_WAIT_MS_MAX);
+        time::timeout(limit, driven).await.unwrap_or(Err(CloseReason::Gone))
+    }
+
+    /// Sends earlier replies and push messages, unless replies are being held back.
+    fn send_while_waiting(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+        if !self.held_back {
+            let _sent = self.poll_pushes(cx)?;
+            return Ok(());
+        }
+        // The client can still be killed.
+        match self.session.client.outbox.poll_take(cx, &mut self.output, 0) {
+            OutboxPoll::Closed => Err(CloseReason::Asked),
+            OutboxPoll::Some | OutboxPoll::Nothing => Ok(()),
+        }
     }
 }

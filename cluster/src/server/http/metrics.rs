@@ -84,6 +84,10 @@ fn write_disk_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
         out.gauge("disk_free_bytes", "Free space on the data directory's file system.", free)?;
         out.gauge("disk_size_bytes", "Size of the data directory's file system.", size)?;
     }
+    let cold = &node.keyspace.cold.stats;
+    let repaired = cold.repaired.load(Ordering::Relaxed);
+    out.gauge("cold_values_damaged", "Unreadable cold values awaiting repair.", cold.damaged_count())?;
+    out.counter("cold_values_repaired", "Cold values restored from the log.", repaired)?;
     let Some(status) = node.log.store().map(persistence::Store::status) else { return Ok(()) };
     let bytes = status.ranges.iter().map(|range| range.base_bytes + range.log_bytes).sum();
     let failed = status.poisoned.is_some() || node.log.is_damaged();

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::wait;
+use shared::slot::Slot;
 
 use super::compression::{COMMANDS, memory_usage};
 use crate::support::raw::RawClient;
@@ -30,6 +31,13 @@ fn cold_file(server: &TestServer) -> PathBuf {
     let is_it =
         |path: &PathBuf| fs::read_link(path).is_ok_and(|it| it.to_string_lossy().contains("cold-values-"));
     open.map(|entry| entry.unwrap().path()).find(is_it).unwrap()
+}
+
+/// Returns the path of the base file that contains a key.
+fn base_file(server: &TestServer, key: &str) -> PathBuf {
+    let range = Slot::for_key(key.as_bytes()).range();
+    let files = fs::read_dir(server.node.dir().join(format!("appendonlydir/range-{range:02}"))).unwrap();
+    files.flatten().find(|file| file.file_name().to_string_lossy().contains("base")).unwrap().path()
 }
 
 /// Rewrites the log, and returns true if that succeeded.
@@ -114,8 +122,8 @@ fn cold_values_reach_base_files_snapshots_and_replicas() {
 }
 
 #[test]
-fn damaged_value_is_an_error_until_a_restart_restores_it() {
-    let mut server = start(&[]);
+fn damaged_value_is_an_error_until_it_is_restored_from_the_log() {
+    let server = start(&[]);
     let replica = start(&["--replicaof", "127.0.0.1", &server.node.port().to_string()]);
     let (mut client, value) = (server.connect(), "x".repeat(3_000));
     let damage = |server: &TestServer| {
@@ -123,15 +131,26 @@ fn damaged_value_is_an_error_until_a_restart_restores_it() {
     };
     set_cold(&mut client, "k1", &value);
     client.cmd("RPUSH list 1");
+    assert!(rewrite(&server));
+    wait::until("the replica has caught up", || replica.connect().cmd("EXISTS k1 list") == ":2");
+    // The value cannot be repaired while its base file is missing.
+    let base = base_file(&server, "k1");
+    let hidden = server.node.dir().join("hidden");
+    fs::rename(&base, &hidden).unwrap();
     damage(&server);
-    let commands = "GET k1|MGET k0 k1|APPEND k1 x|INCR k1|DUMP k1|COPY k1 k2|RENAME k1 k2|GETDEL k1|LCS k1 k2|SAVE\
+    let commands = "GET k1|MGET k0 k1|APPEND k1 x|INCR k1|DUMP k1|COPY k1 k2|RENAME k1 k2|GETDEL k1|LCS k1 k2\
         |SET k1 x GET|DELEX k1 IFNE x|SORT list GET k*|EVAL return(redis.call('get','k1')) 0|MIGRATE ::1 1 k1 0 9";
     for command in commands.split('|') {
         let reply = client.cmd(command);
         assert!(reply.starts_with("-DAMAGED"), "{command}: {reply}");
     }
+    assert!(server.connect().cmd("SYNC").starts_with("-DAMAGED"));
+    assert!(client.cmd("SAVE").starts_with("-ERR cannot read the log"));
     assert!(!rewrite(&server), "the intact copy in the log must not be replaced");
-    let mut client = restart(&mut server);
+    assert_eq!(server.info_number("memory", "cold_values_damaged"), 1);
+    fs::rename(&hidden, &base).unwrap();
+    wait::until("the value is repaired", || server.info_number("memory", "cold_values_damaged") == 0);
+    assert!(rewrite(&server));
     assert!(client.call(&["GET", "k1"]).text == value.as_bytes());
 
     client.cmd("SET k2 x");
@@ -159,4 +178,38 @@ fn removed_values_are_erased_and_their_space_is_reused() {
     }
     assert!(contents().len() < 4 * secret.len());
     assert_eq!(server.info_number("memory", "cold_values_bytes"), 0);
+}
+
+#[test]
+fn repair_restores_the_latest_value_and_keeps_its_expiry() {
+    let server = start(&[]);
+    let mut client = server.connect();
+    client.call(&["SET", "{a}key", &"old".repeat(1_000)]);
+    assert!(rewrite(&server));
+    let value = "new".repeat(1_000);
+    client.call(&["SET", "{a}draft", &value, "EXAT", "9000000000"]);
+    for command in ["RENAME {a}draft {a}key", "DEBUG SPILL", "SWAPDB 0 1", "SELECT 1"] {
+        assert_eq!(client.cmd(command), "+OK");
+    }
+    fs::write(cold_file(&server), "").unwrap();
+
+    wait::until("the value is repaired", || {
+        let reply = client.call(&["GET", "{a}key"]).text;
+        assert!(reply.starts_with(b"DAMAGED") || reply == value.as_bytes());
+        reply == value.as_bytes() && server.info_number("memory", "cold_values_repaired") == 1
+    });
+    assert_eq!(client.cmd("EXPIRETIME {a}key"), ":9000000000");
+}
+
+#[test]
+fn only_the_data_above_the_threshold_moves_to_disk() {
+    let server = start(&[]);
+    let mut client = server.connect();
+    assert_eq!(client.cmd("CONFIG GET cold-values-threshold"), "*[$cold-values-threshold, $auto]");
+    for number in 0..20 {
+        client.call(&["SET", &format!("key{number}"), &"x".repeat(100_000)]);
+    }
+    assert_eq!(client.cmd("CONFIG SET cold-values-threshold 1500000"), "+OK");
+    wait::until("the dataset fits", || server.info_number("memory", "used_memory_dataset") <= 1_500_000);
+    assert!((500_000..1_000_000).contains(&server.info_number("memory", "cold_values_bytes")));
 }

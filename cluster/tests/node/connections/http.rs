@@ -281,6 +281,8 @@ fn metrics_reflect_activity() {
         ("errors_total{code=\"WRONGTYPE\"}", 1.0),
         ("http_responses_total{status=\"404\"}", 1.0),
         ("log_failed", 0.0),
+        ("cold_values_damaged", 0.0),
+        ("cold_values_repaired_total", 0.0),
     ] {
         assert_eq!(http.metric(name), value, "{name}");
     }

@@ -1,6 +1,7 @@
 //! Client connections: transports, authentication and ACLs.
 
 mod bad_input;
+mod batching;
 mod client_filters;
 mod clients;
 pub(crate) mod http;

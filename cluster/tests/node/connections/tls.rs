@@ -225,3 +225,42 @@ fn enabling_tls_replication_closes_plaintext_link() {
     assert!(wire.call(&["REPLICAOF", "127.0.0.1", &encrypted.port]).is_ok());
     wait::until("the encrypted link is up", || link("up"));
 }
+
+const HALF_CLOSE: &str = r#"
+import contextlib, socket, ssl, sys
+
+port, authority = sys.argv[1:]
+for ending in [b"fin", b"close_notify"]:
+    tcp = socket.create_connection(("127.0.0.1", int(port)), timeout=60)
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    context = ssl.create_default_context(cafile=authority)
+    tls = context.wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
+    while not tls.version():
+        try:
+            tls.do_handshake()
+        except ssl.SSLWantReadError:
+            tcp.sendall(outgoing.read())
+            assert incoming.write(tcp.recv(65536))
+    for _ in range(50):
+        tls.write(b"INCR counter:%s\r\n" % ending * 100)
+    if ending == b"close_notify":
+        with contextlib.suppress(ssl.SSLWantReadError):
+            tls.unwrap()
+    tcp.sendall(outgoing.read())
+    tcp.shutdown(socket.SHUT_WR)
+    incoming.write(tcp.makefile("rb").read())
+    replies = b""
+    with contextlib.suppress(ssl.SSLZeroReturnError):
+        while data := tls.read(65536):
+            replies += data
+    print(len(replies.split()))
+"#;
+
+#[test]
+fn pipeline_completes_after_a_half_close() {
+    let server =
+        TlsNode::start(&["--appendonly", "yes", "--appendfsync", "always", "--tls-auth-clients", "no"]);
+    let mut python = Command::new("/usr/bin/python3");
+    python.args(["-c", HALF_CLOSE, &server.port, &server.certificates.ca_certificate()]);
+    assert_eq!(output_text(&python.output().unwrap()), "5000\n5000\n");
+}

@@ -4,3 +4,4 @@ mod broken_disk;
 mod full_disk;
 mod multi_slot;
 pub(crate) mod recovery;
+mod snapshots;

@@ -248,6 +248,7 @@ fn point_in_time_snapshot_can_be_loaded_by_redis() {
     let mut theirs = RawClient::connect(redis.port(), false);
     assert_eq!(theirs.cmd("GETDEL a"), theirs.cmd("GETDEL b"));
     assert_same(&describe_keys(&mut theirs), &before);
+    assert_eq!(ours.cmd("REPLCONF listening-port 6379"), "+OK");
     assert!(ours.cmd("SYNC").contains("redis-cli --rdb"));
 }
 

@@ -63,3 +63,24 @@ fn non_cluster_redis_cli_can_access_every_key_through_the_proxy() {
         assert_eq!(redis_cli(&["-p", &port, "DEL", "foo", "bar", "hello", "none"]), "3\n");
     }
 }
+
+#[test]
+fn redis_cli_can_back_up_a_cluster() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
+    for (owner, node) in cluster.nodes().iter().enumerate() {
+        let key = crate::clustering::proxy::tag_in_shard(&cluster, owner);
+        assert!(node.connect().call(&["SET", &key, "value"]).is_ok());
+    }
+    let folder = TestDir::new("backup");
+    redis_cli(&["--cluster", "backup", &cluster.node(0).address(), folder.path().to_str().unwrap()]);
+
+    let files = std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path());
+    let snapshots: Vec<_> = files.filter(|path| path.extension() == Some("rdb".as_ref())).collect();
+    assert_eq!(snapshots.len(), 3);
+    for snapshot in snapshots {
+        let checked =
+            Command::new(binary::installed_binary("redis-check-rdb")).arg(snapshot).output().unwrap();
+        let report = String::from_utf8_lossy(&checked.stdout);
+        assert!(checked.status.success() && report.contains(" 1 keys read"), "{report}");
+    }
+}

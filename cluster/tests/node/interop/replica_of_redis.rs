@@ -206,3 +206,23 @@ fn premature_promotion_requires_confirmation() {
     assert!(ours.cmd("REPLICAOF NO ONE").starts_with("-ERR the snapshot has not been received"));
     run(&mut ours, "REPLICAOF NO ONE | SET own 1");
 }
+
+#[test]
+fn large_snapshot_is_loaded_in_batches_with_either_framing() {
+    for diskless in ["yes", "no"] {
+        let folder = TestDir::new("following");
+        let options =
+            ["--repl-diskless-sync", diskless, "--rdbcompression", "no", "--enable-debug-command", "yes"];
+        let (redis, mut theirs) = start_source(&folder, &options);
+        run(&mut theirs, "DEBUG POPULATE 100 key 100000");
+        let server = TestServer::start(&["--appendonly", "yes", "--cold-values-threshold", "1mb"]);
+        let mut ours = server.connect();
+        run(&mut ours, &format!("REPLICAOF 127.0.0.1 {}", redis.port()));
+        wait_for_catch_up(&mut theirs, &server);
+
+        assert!(server.info_number("memory", "cold_values_bytes") > 5_000_000);
+        for key in (0..100).map(|number| format!("key:{number}")) {
+            assert!(ours.call(&["GET", &key]) == theirs.call(&["GET", &key]), "{key}");
+        }
+    }
+}

@@ -86,3 +86,28 @@ fn replication_stats_are_tracked_separately() {
     assert!(client.cmd("CLIENT LIST TYPE replica").contains(" flags=S "));
     assert!(!client.cmd("CLIENT LIST TYPE normal").contains(" flags=S "));
 }
+
+#[test]
+fn average_ttl_follows_every_change_to_an_expiry() {
+    let server = TestServer::start(&[]);
+    let mut client = server.connect();
+    for (commands, database, expected_s) in [
+        ("SET permanent 1", "db0", 0),
+        ("SET {t}a 1 EX 10000;SET {t}b 1 EX 30000", "db0", 20_000),
+        ("EXPIRE {t}a 50000", "db0", 40_000),
+        ("SET {t}c 1 EX 10000;PERSIST {t}a", "db0", 20_000),
+        ("MOVE {t}b 1", "db0", 10_000),
+        ("SWAPDB 1 2", "db2", 30_000),
+        ("FLUSHALL;SET {t}a 1 EX 70000;SET other 1 EX 90000", "db0", 80_000),
+    ] {
+        for command in commands.split(';') {
+            client.cmd(command);
+        }
+        // A background task may be holding a partition's lock.
+        wait::until(commands, || {
+            let line = server.info("keyspace", database);
+            let ttl_ms: u64 = line.split_once(",avg_ttl=").expect(&line).1.parse().unwrap();
+            (ttl_ms / 1_000).abs_diff(expected_s) < 1_000
+        });
+    }
+}

@@ -63,3 +63,18 @@ fn durable_consistency_levels_require_the_log() {
     let refused = TestServer::start(&[]).connect().cmd("CONFIG SET consistency quorum");
     assert!(refused.ends_with("appendonly must be yes"), "{refused}");
 }
+
+#[test]
+fn standalone_node_rejects_levels_that_it_cannot_guarantee() {
+    let server = TestServer::start(&["--appendonly", "yes"]);
+    let mut client = server.connect();
+    for command in ["CLIENT CONSISTENCY", "CONFIG SET consistency"] {
+        for level in ["quorum", "all"] {
+            let reply = client.cmd(&format!("{command} {level}"));
+            assert!(reply.starts_with("-ERR") && reply.contains("require cluster mode"), "{reply}");
+        }
+        assert_eq!(client.cmd(&format!("{command} one")), "+OK");
+    }
+    client.cmd("SET key value");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
+}

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use rustidocs_runtime::testing::transcript::RecordedStream;
@@ -80,6 +80,11 @@ impl RawClient {
     /// Sends raw bytes. Returns false if the connection is closed.
     pub(crate) fn send_bytes(&mut self, bytes: &[u8]) -> bool {
         self.stream.get_mut().write_all(bytes).is_ok()
+    }
+
+    /// Half-closes the connection. Replies can still be read.
+    pub(crate) fn close_sending_side(&self) {
+        self.stream.get_ref().shutdown(Shutdown::Write).expect("an open connection");
     }
 
     /// Reads the given number of bytes.

@@ -152,6 +152,9 @@ fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     if level != Consistency::One && context.node.log.store().is_none() {
         bail!("ERR persistence is disabled: appendonly must be yes");
     }
+    if level != Consistency::One && !context.config.cluster_enabled {
+        bail!("ERR {}", Consistency::NEEDS_CLUSTER);
+    }
     // EXEC has a single reply, so it waits for the strictest level in the transaction.
     if context.in_transaction() && level > context.session.consistency {
         if context.session.routing_flags().readonly && context.node.replication.is_replica() {

@@ -4,11 +4,16 @@ use std::sync::Arc;
 
 use persistence::Store;
 use rustidocs_runtime::{task, time};
+use shared::limits::RANGES;
+use shared::slot::Slot;
 
-use super::snapshot::snapshot;
-use crate::command::{Args, CommandError, Reply, Result, bail};
+use crate::command::{Args, CommandError, Reply, Result, bail, ensure};
+use crate::keyspace::PartitionLocks;
+use crate::keyspace::globals::Global;
+use crate::log::rebuild::rebuild_slots;
 use crate::log::snapshot_file;
 use crate::node::Node;
+use crate::rdb::file::SnapshotWriter;
 use crate::server::command::SessionContext;
 
 /// Returns the log that persistence commands operate on.
@@ -23,10 +28,7 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
     }
     let node = Arc::clone(node);
     Ok(task::spawn_blocking(move || {
-        let result = snapshot(&node, false).and_then(|bytes| {
-            snapshot_file::write(&node.config(), &bytes)
-                .map_err(|error| CommandError::owned(format!("ERR cannot write the RDB file: {error}")))
-        });
+        let result = write_snapshot(&node);
         let mut status = node.log.snapshot.lock();
         (status.is_running, status.has_failed) = (false, result.is_err());
         match &result {
@@ -35,6 +37,38 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
         }
         result
     }))
+}
+
+/// Writes a point-in-time snapshot without blocking clients, by rebuilding one range at a time from the log.
+/// See `docs/decisions/snapshots-from-the-log.md`.
+fn write_snapshot(node: &Node) -> Result {
+    let store = require_store(node)?;
+    let _paused = node.log.pause_rewrites();
+
+    let locks = PartitionLocks::all(&node.keyspace);
+    let checkpoint = store.checkpoint();
+    ensure!(!node.replication.is_partial(), CommandError::Loading);
+    let functions = node.keyspace.globals.get(Global::Functions);
+    // The old owner still has all keys for a slot being imported.
+    let importing: Vec<_> = Slot::all().filter(|slot| node.slot_migrations.is_importing(*slot)).collect();
+    drop(locks);
+
+    let config = node.config();
+    snapshot_file::write(&config, |file| {
+        let mut writer = SnapshotWriter::new(file, time::now_ms() / 1_000, &functions)?;
+        for range in 0..RANGES {
+            let slots: Vec<_> =
+                Slot::in_range(range).filter(|slot| importing.binary_search(slot).is_err()).collect();
+            let copy = rebuild_slots(store, &config, &checkpoint, &slots).map_err(|error| {
+                CommandError::owned(format!("ERR cannot read the log for the snapshot: {error}"))
+            })?;
+            for slot in slots {
+                copy.lock(slot.partition()).table(slot).iter().try_for_each(|entry| writer.add(entry))?;
+            }
+        }
+        writer.finish()?;
+        Ok(())
+    })
 }
 
 /// `SAVE`: replies once all prior writes are on disk, both in the RDB file and in the log.

@@ -161,6 +161,8 @@ fn memory(node: &Node) -> Vec<(String, String)> {
         "cold_values_bytes" => node.keyspace.cold.stats.bytes.load(Ordering::Relaxed),
         "cold_values_reads" => node.keyspace.cold.stats.reads.load(Ordering::Relaxed),
         "cold_values_errors" => node.keyspace.cold.stats.errors.load(Ordering::Relaxed),
+        "cold_values_damaged" => node.keyspace.cold.stats.damaged_count(),
+        "cold_values_repaired" => node.keyspace.cold.stats.repaired.load(Ordering::Relaxed),
         "number_of_cached_scripts" => scripts,
         "number_of_libraries" => libraries::split(&functions).count(),
         "evicted_scripts" => node.scripts.evicted.load(Ordering::Relaxed),
@@ -324,10 +326,13 @@ fn cluster(node: &Node) -> Vec<(String, String)> {
 }
 
 fn keyspace(node: &Node) -> Vec<(String, String)> {
+    let ttls_ms = node.keyspace.average_ttls_ms(rustidocs_runtime::time::now_ms());
     let sizes = node.keyspace.database_sizes().into_iter();
     sizes
         .map(|(database, size)| {
-            (format!("db{}", database.number()), format!("keys={},expires={}", size.keys, size.volatile))
+            let ttl_ms = ttls_ms.get(&database).copied().unwrap_or(0);
+            let counts = format!("keys={},expires={},avg_ttl={ttl_ms}", size.keys, size.volatile);
+            (format!("db{}", database.number()), counts)
         })
         .collect()
 }

@@ -252,6 +252,16 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         line("term", &term);
         line("in_sync_copies", &in_sync);
     }
+    if let Some(bus) = &node.bus {
+        bus.read(|engine| {
+            line("node_id", &engine.topology().my_id());
+            line("shard_id", &engine.topology().me().shard);
+            line("min_copies", &engine.settings().min_in_sync_copies);
+            if let Some(set) = engine.own_in_sync_set() {
+                line("in_sync_set", &format_args!("{}.{}", set.term, set.version));
+            }
+        });
+    }
     let digests = &replication.digests;
     for (name, count) in [
         ("ranges_received", &replication.ranges_received),

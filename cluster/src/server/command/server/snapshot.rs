@@ -1,5 +1,6 @@
-//! The subset of REPLCONF and SYNC that `redis-cli --rdb` needs to export all data as an RDB file.
+//! The subset of REPLCONF and SYNC that `redis-cli --rdb` and `--cluster backup` need to export an RDB file.
 
+use std::io::Cursor;
 use std::sync::Arc;
 
 use rustidocs_runtime::{task, time};
@@ -25,8 +26,8 @@ pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         match &args.at(at).to_ascii_lowercase()[..] {
             b"rdb-only" => wish.rdb_only = args.int(at + 1)? != 0,
             b"rdb-filter-only" if args.is_keyword(at + 1, "functions") => wish.functions_only = true,
-            // Client details. Ignored, since any client can read our format.
-            b"capa" | b"listening-port" | b"ip-address" | b"version" => {}
+            // The values are ignored, since any client can read our format.
+            b"capa" | b"listening-port" | b"ip-address" | b"version" => wish.is_replica = true,
             _ => {
                 let option = crate::rdb::file::quoted(args.at(at));
                 bail!("ERR Unrecognized REPLCONF option: {option}");
@@ -36,21 +37,21 @@ pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     reply.finish(Reply::OK)
 }
 
-/// `SYNC`: sends a length-prefixed snapshot, without a bulk string's trailing CRLF.
+/// `SYNC`: sends a length-prefixed snapshot, without a bulk string's trailing CRLF. It then closes the
+/// connection, so that no client waits for writes that will never be sent.
 ///
 /// # Errors
 ///
-/// Fails if the client did not send `REPLCONF rdb-only 1`, because it would then expect a stream of writes
-/// after the snapshot.
+/// Fails if the client is a replica, because it would expect a stream of writes after the snapshot.
 pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
-    if !wish.rdb_only {
+    if wish.is_replica && !wish.rdb_only {
         bail!(
             "ERR only another rustidocs-node can replicate from this node. For a snapshot, use \
              redis-cli --rdb"
         );
     }
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    context.block_on(BlockReason::LastReply(Box::pin(async move {
         let built = task::spawn_blocking(move || snapshot(&node, wish.functions_only)).await;
         match built.unwrap_or(Err(CommandError::from_static("ERR the snapshot was interrupted"))) {
             Ok(mut bytes) => {
@@ -68,16 +69,16 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 }
 
 /// Returns a point-in-time snapshot. Locks all partitions, then unlocks each partition as soon as it has been
-/// written.
-pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>> {
+/// written. Unlike SAVE, this works if the log is disabled or has failed.
+fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>> {
     let mut locks = (!functions_only).then(|| PartitionLocks::all(&node.keyspace));
     let locked = match &mut locks {
         Some(PartitionLocks::All(locked, _)) => std::mem::take(locked),
         _ => Vec::new(),
     };
     ensure!(!node.replication.is_partial(), CommandError::Loading);
-    let mut writer =
-        SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
+    let functions = node.keyspace.globals.get(Global::Functions);
+    let mut writer = SnapshotWriter::new(Cursor::new(Vec::new()), time::now_ms() / 1_000, &functions)?;
     let mut cold = Vec::new();
     for (index, partition) in locked.into_iter().enumerate() {
         // The old owner still has all keys for a slot being imported.
@@ -88,11 +89,5 @@ pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>> {
     }
     drop(locks);
     cold.iter().try_for_each(|entry| writer.add(entry))?;
-    if let Some(key) = writer.first_valkey_only_key() {
-        tracing::warn!(
-            key,
-            "the snapshot contains a value that only Valkey can read: see docs/building/migration.md"
-        );
-    }
-    Ok(writer.finish())
+    Ok(writer.finish()?.into_inner())
 }
