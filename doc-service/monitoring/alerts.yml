@@ -86,7 +86,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The last complete backup is more than two days old.
-          action: Run rustidocs-server backup and check its output.
+          action: Check the services' logs, or run rustidocs-server backup and check its output.
 
       - alert: RustidocsBackupMissing
         expr: max(rustidocs_cluster_answers) == 1 unless max(rustidocs_last_backup_timestamp_seconds)
@@ -94,7 +94,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: No backup has ever completed.
-          action: Run rustidocs-server backup every day (see docs/hosting/backup.md).
+          action: Start the service with --backups (see docs/hosting/backup.md).
 
       - alert: RustidocsDiskLow
         expr: >-

@@ -5,7 +5,8 @@ services:
   rustidocs:
     image: localhost/rustidocs
     ports: ["8080:8080"]
-    volumes: ["data:/var/lib/rustidocs"]
+    environment: { RUSTIDOCS_BACKUPS: /var/backups/rustidocs }
+    volumes: ["data:/var/lib/rustidocs", "backups:/var/backups/rustidocs"]
     restart: unless-stopped
     # The service saves open documents before exiting.
     stop_grace_period: 45s
@@ -15,3 +16,5 @@ services:
 
 volumes:
   data:
+  # Daily backups. Put this volume on another disk, or copy the archives to another machine.
+  backups:

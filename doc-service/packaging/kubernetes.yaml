@@ -25,15 +25,17 @@ spec:
   ports:
     - { name: node-0, port: 7000 }
     - { name: node-1, port: 7001 }
+    - { name: node-2, port: 7002 }
     - { name: bus-0, port: 17000 }
     - { name: bus-1, port: 17001 }
+    - { name: bus-2, port: 17002 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: rustidocs
 spec:
-  # Each document is stored on two machines.
+  # Saving needs two of a document's three copies.
   maxUnavailable: 1
   selector:
     matchLabels:
@@ -51,10 +53,8 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # A pod reports ready before its replicas have caught up, and the next pod must not be stopped until they
-  # have. Catching up took 10 s with a few documents and 76 s on an overloaded host. Increase this value if
-  # you have many documents.
-  minReadySeconds: 120
+  # A pod is ready once its replicas have caught up. This gives it time to take back its primary as well.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: rustidocs
@@ -101,6 +101,10 @@ spec:
             # The volume's top directory is owned by root, so only a subdirectory can be private.
             - name: RUSTIDOCS_DATA
               value: /var/lib/rustidocs/data
+            # The bucket for daily backups. A pod's volume needs room for one archive during the upload.
+            - name: RUSTIDOCS_BACKUPS
+              valueFrom:
+                secretKeyRef: { name: rustidocs, key: RUSTIDOCS_BACKUPS }
             - name: RUSTIDOCS_MEMORY
               value: 1G
           ports:

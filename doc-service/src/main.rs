@@ -4,10 +4,11 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use doc_service::auth::command;
-use doc_service::cli::{admin, backup};
+use doc_service::cli::{admin, backup, owner};
 use doc_service::config::{CliTask, ServerFlags, ServerSettings};
 use doc_service::runtime::log;
 use doc_service::start;
+use rustidocs_runtime::owner::run_as_owner;
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]
@@ -28,6 +29,10 @@ fn main() -> ExitCode {
             return if bad.use_stderr() { ExitCode::from(EXIT_USAGE) } else { ExitCode::SUCCESS };
         }
     };
+    if let Err(why) = run_as_owner(&owner::owned_paths(&flags)) {
+        eprintln!("rustidocs-server: {why}");
+        return ExitCode::FAILURE;
+    }
     let task = match flags.task.take() {
         Some(CliTask::Token(flags)) => {
             let printed = command::run(flags).map(|token| println!("{token}"));

@@ -43,6 +43,17 @@ pub struct ServerFlags {
     /// --cluster, the default is to rebuild the index in memory after each start
     #[arg(long, env = "RUSTIDOCS_INDEX", value_name = "DIR")]
     pub index: Option<PathBuf>,
+    /// Back up automatically to this directory, or to `s3://BUCKET/PREFIX` with the same variables as
+    /// --objects. Only one service in a cluster takes each backup
+    #[arg(long, env = "RUSTIDOCS_BACKUPS", value_name = "PLACE")]
+    pub backups: Option<StoreAddress>,
+    /// Interval between automatic backups
+    #[arg(long, env = "RUSTIDOCS_BACKUP_EVERY", value_name = "TIME", default_value = "24h")]
+    pub backup_every: String,
+    /// Number of automatic backups to keep, at least 2
+    #[arg(long, env = "RUSTIDOCS_KEEP_BACKUPS", value_name = "COUNT", default_value = "7")]
+    #[arg(value_parser = clap::value_parser!(u16).range(2..))]
+    pub keep_backups: u16,
     /// Snapshot interval for changed documents, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,
@@ -114,7 +125,7 @@ pub enum CliTask {
     Token(TokenFlags),
     /// Back up all documents, versions, members and links to one archive. Users can keep editing
     Backup {
-        /// The archive, such as backup.zip
+        /// The archive, such as backup.zip. It must not exist yet
         file: PathBuf,
         /// Store only what has changed since this archive, which must stay in the same directory
         #[arg(long, value_name = "ARCHIVE")]
@@ -157,12 +168,9 @@ pub enum AdminTask {
         /// Remove a machine that has permanently failed, instead of this machine
         #[arg(long, value_name = "NAME", value_parser = machine_name)]
         dead: Option<String>,
-        /// Promote the failed machine's replicas even if no election is possible. Saved edits may be lost
-        #[arg(long, requires = "dead")]
-        force: bool,
     },
-    /// Resume service on the remaining machines after most machines are permanently lost. Without --dead,
-    /// only report what would be lost
+    /// Resume service for shards that cannot elect a primary because machines or disks are permanently lost.
+    /// Without --dead, only show the plan
     Recover {
         /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]

@@ -9,6 +9,6 @@ pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
 pub use flags::{AdminTask, CliTask, EndpointFlags, ServerFlags, StorageFlags};
 pub(crate) use settings::replace_file;
 pub use settings::{
-    CertificateFiles, INDEX_FOLDER, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings,
-    object_store_for,
+    BackupSettings, CertificateFiles, INDEX_FOLDER, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER,
+    ServerSettings, object_store_for,
 };

@@ -31,6 +31,8 @@ pub struct ServerSettings {
     pub machine: MachineSettings,
     /// The object store for versions and the trash. If `None`, both features are disabled.
     pub objects: Option<StoreAddress>,
+    /// Scheduled backups, if enabled.
+    pub backups: Option<BackupSettings>,
     /// Cluster addresses and credentials. Empty if the service runs its own node.
     pub cluster: ClientConfig,
     /// Delay between a change and the next snapshot, from 10 ms to 1 h.
@@ -45,6 +47,18 @@ pub struct ServerSettings {
     pub log_format: LogFormat,
     /// Token keys and allowed origins.
     pub auth: AuthSettings,
+}
+
+/// Settings for scheduled backups.
+#[derive(Debug, Clone)]
+pub struct BackupSettings {
+    /// Where the archives are stored.
+    pub destination: StoreAddress,
+    /// Time from the start of one backup to the start of the next, 1 s to 31 days.
+    pub every: Duration,
+    /// Number of complete archives to keep. At least two, because some S3 servers acknowledge a write before
+    /// it is on disk.
+    pub keep: usize,
 }
 
 /// Flags that make a data directory part of a multi-machine cluster. They are persisted in the data
@@ -80,6 +94,7 @@ pub const MACHINE_FOLDER: &str = "machine";
 const CLUSTER: &str = "redis://127.0.0.1:7000";
 
 const SAVE_EVERY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(3_600));
+const BACKUP_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(31 * 86_400));
 const IDLE_AFTER: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(86_400));
 
 impl ServerSettings {
@@ -97,10 +112,13 @@ impl ServerSettings {
         let bad = |why: &str| SettingsError { name: "--join", value: String::new(), why: why.to_owned() };
         let invitation = flags.join.map(|text| text.parse().map_err(bad)).transpose()?;
         let auth = AuthSettings::new(flags.auth, listen, data.as_deref())?;
+        let every = parse_duration("--backup-every", &flags.backup_every, BACKUP_EVERY)?;
+        let keep = flags.keep_backups.into();
         Ok(ServerSettings {
             listen,
             tls,
             objects: objects.or_else(|| data.as_deref().map(object_store_for)),
+            backups: flags.backups.map(|destination| BackupSettings { destination, every, keep }),
             index: flags.index.or_else(|| data.as_ref().map(|data| data.join(INDEX_FOLDER))),
             data,
             machine: MachineSettings { name: flags.machine, invitation },

@@ -20,6 +20,8 @@ pub(super) const UNKNOWN: u64 = 0;
 /// Everything that existed at the time of a backup.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Chain {
+    /// The archive's id. In older archives, it is only in the zip comment, which has no checksum.
+    pub(super) id: Option<u64>,
     /// The backup time, in Unix milliseconds.
     pub(super) time: u64,
     /// The file name and id of each earlier archive, starting with the full backup.
@@ -41,18 +43,16 @@ impl Chain {
 
     /// Checks that all earlier archives are in the same directory as `file`.
     pub(super) fn check_earlier(&self, file: &Path) -> Result<(), Failure> {
-        for (name, id) in &self.earlier {
-            let path = file.with_file_name(name);
-            if path == file {
-                return Err(format!("cannot replace {name}, because the new backup depends on it").into());
-            } else if !open(&path).is_ok_and(|(_, found)| found == *id) {
-                return Err(
-                    format!("the earlier backup {} is missing or was replaced", path.display()).into()
-                );
-            }
-        }
-        Ok(())
+        self.earlier.iter().try_for_each(|(name, id)| check_id(&file.with_file_name(name), *id))
     }
+}
+
+/// Checks that the zip comment of an earlier archive has this id.
+pub(super) fn check_id(path: &Path, id: u64) -> Result<(), Failure> {
+    if open(path).is_ok_and(|(_, found)| found == id) {
+        return Ok(());
+    }
+    Err(format!("the earlier backup {} is missing or was replaced", path.display()).into())
 }
 
 /// Returns the zip comment of a complete archive. It has the offset of the chain, because reading the zip

@@ -8,16 +8,26 @@
 //! | `documents/N/TITLE.md`, `.xlsx` | a human-readable copy |
 //! | `objects/…` | the object store: versions and the trash |
 //! | `chain.json` | the earlier archives, and which of them holds each document and object |
+//! | `spare/…` | second copies of `backup.json` and `chain.json`, which everything else depends on |
 //! | `audit.json`, `secret` | the human-readable audit log; the data directory's secret |
 //!
 //! # Layout
 //!
 //! - `save`: writes an archive. `restore`: restores data from an archive.
-//! - `chain`: links an incremental backup to the earlier ones.
+//! - `chain`: links an incremental backup to the earlier ones. `new_file`: protects existing archives.
+//! - `reader`: reads the intact entries of an archive. `contents`: finds what a chain of archives holds.
+//! - `schedule`: decides when and on which service automatic backups run. `destination`: stores them.
 
 mod chain;
+mod contents;
+mod destination;
+mod new_file;
+mod reader;
 mod restore;
 mod save;
+mod schedule;
+
+pub use schedule::Schedule;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -40,6 +50,7 @@ use crate::store::history::identity::store_id;
 const CONTENTS: &str = "backup.json";
 const OBJECTS: &str = "objects/";
 const SECRET: &str = "secret";
+const SPARE: &str = "spare/";
 
 /// Archive format version. Version 1 has no chain.
 const VERSION: u32 = 2;
@@ -80,7 +91,11 @@ struct ArchivedDocument {
 
 /// Counts the items that failed. A failure does not stop the remaining items from being processed.
 #[derive(Debug, Default)]
-struct ErrorCount(usize);
+struct Report {
+    skipped: usize,
+    /// True if messages go to the log instead of the terminal.
+    is_logged: bool,
+}
 
 impl BackupTask {
     /// Checks a data directory before starting its node. A mistyped path would produce an empty backup.
@@ -102,21 +117,14 @@ impl BackupTask {
     ///
     /// Fails if the archive cannot be written or read, a cluster error occurs, or any item is skipped.
     pub async fn run(&self, service: &Arc<Service>, data: Option<&Path>) -> Result<(), Failure> {
-        let mut faults = ErrorCount::default();
+        let started_ms = now_ms();
+        let mut faults = Report::default();
         let id = match store_id(&service.client).await {
             // A corrupt slot must not get in the way of restoring other documents.
             Err(error) if error.is_corruption() && matches!(self, BackupTask::Restore(..)) => None,
             id => faults.record("the check of the object store", id).flatten(),
         };
-        match (&service.history, id) {
-            (Some(history), Some(id)) => history.store.require_marker(&id),
-            (Some(_), None) => {}
-            (None, Some(_)) => {
-                let why = "this cluster has an object store: specify it with --objects";
-                faults.record("images, version history and the trash", Err::<(), _>(why));
-            }
-            (None, None) => println!("Skipping version history and trash because --objects is not set."),
-        }
+        check_object_store(service, id, &mut faults);
         match self {
             BackupTask::Backup(file, since) => {
                 save::save(service, file, since.as_deref(), data, &mut faults).await?
@@ -125,25 +133,59 @@ impl BackupTask {
                 restore::restore(service, file, only.as_ref(), data, &mut faults).await?
             }
         }
-        if faults.0 > 0 {
-            let lines = if faults.0 == 1 { "line" } else { "lines" };
+        if faults.skipped > 0 {
+            let lines = if faults.skipped == 1 { "line" } else { "lines" };
             return Err(format!("finished with errors: see the {lines} above").into());
         }
         if let BackupTask::Backup(..) = self {
-            let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
-            // The backup is complete even if this step fails, for example because the cluster's disk is full.
-            if let Err(error) = service.client.call(note).await {
-                eprintln!("Failed to record this backup in the cluster: {error}");
-            }
+            record_backup(service, started_ms).await;
         }
         Ok(())
     }
 }
 
-impl ErrorCount {
+/// Makes sure that only the object store with the cluster's `id` is used.
+fn check_object_store(service: &Service, id: Option<String>, faults: &mut Report) {
+    match (&service.history, id) {
+        (Some(history), Some(id)) => history.store.require_marker(&id),
+        (Some(_), None) => {}
+        (None, Some(_)) => {
+            let why = "this cluster has an object store: specify it with --objects";
+            faults.skip("images, version history and the trash", why);
+        }
+        (None, None) => faults.note("Skipping version history and trash because --objects is not set."),
+    }
+}
+
+/// Records the time of a complete and verified backup for monitoring.
+async fn record_backup(service: &Service, time_ms: u64) {
+    let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(time_ms.to_string()).idempotent();
+    // The backup is complete even if this step fails, for example because the cluster's disk is full.
+    if let Err(error) = service.client.call(note).await {
+        tracing::warn!(%error, "failed to record this backup in the cluster");
+    }
+}
+
+impl Report {
     /// Prints and counts an error.
     fn record<T>(&mut self, what: impl Display, result: Result<T, impl Display>) -> Option<T> {
-        self.0 += usize::from(result.is_err());
-        result.inspect_err(|why| eprintln!("skipped {what}: {why}")).ok()
+        result.inspect_err(|why| self.skip(what, why)).ok()
+    }
+
+    fn skip(&mut self, what: impl Display, why: impl Display) {
+        self.skipped += 1;
+        if self.is_logged {
+            tracing::error!("the backup skipped {what}: {why}");
+        } else {
+            eprintln!("skipped {what}: {why}");
+        }
+    }
+
+    fn note(&self, message: impl Display) {
+        if self.is_logged {
+            tracing::info!("{message}");
+        } else {
+            println!("{message}");
+        }
     }
 }

@@ -3,22 +3,18 @@
 //! items.
 
 use std::collections::BTreeSet;
-use std::io::{BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
-use rustidocs_runtime::fs::{self, File};
+use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, now_ms};
-use shared::limits::HISTORY_READ_BYTES_MAX;
 use shared::names::DocumentId;
-use zip::ZipArchive;
 
-use super::chain::{CHAIN, Chain};
-use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
+use super::contents::{Archives, open_chain};
+use super::{ArchivedDocument, Manifest, OBJECTS, Report, SECRET};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
 use crate::config::SECRET_FILE;
@@ -35,17 +31,10 @@ use crate::store::history::versions::{Marker, RevertedEdits};
 
 struct Restorer {
     replicas: Replicas,
-    /// The archives, oldest first.
-    archives: Vec<OpenArchive>,
+    archives: Archives,
     claims: Claims,
     /// The backup time in Unix milliseconds, and its version name.
     time: (u64, String),
-}
-
-struct OpenArchive {
-    zip: ZipArchive<File>,
-    /// The objects to restore from this archive.
-    objects: Vec<String>,
 }
 
 pub(super) async fn restore(
@@ -53,9 +42,9 @@ pub(super) async fn restore(
     file: &Path,
     only: Option<&DocumentId>,
     data: Option<&Path>,
-    faults: &mut ErrorCount,
+    faults: &mut Report,
 ) -> Result<(), Failure> {
-    let (mut contents, archives) = open_chain(file)?;
+    let (mut contents, archives) = open_chain(file, only, faults)?;
     contents.documents.retain(|it| only.is_none_or(|only| *only == it.meta.id));
     if let Some(only) = only.filter(|_| contents.documents.is_empty()) {
         return Err(format!("document {only} not found in the backup").into());
@@ -72,67 +61,34 @@ pub(super) async fn restore(
     service.load_revocations().await?;
     if only.is_none() {
         restoring.restore_members(&contents).await?;
-        data.map_or(Ok(()), |data| restoring.restore_secret(&data.join(SECRET_FILE)))?;
+        if let Some(data) = data {
+            faults.record("the secret", restoring.restore_secret(&data.join(SECRET_FILE)));
+        }
     }
     let (mut count, mut folders) = (0, BTreeSet::new());
     for archived in &contents.documents {
-        let restored = restoring.restore_document(archived).await;
-        if let Some(is_same) = faults.record(format_args!("document {}", archived.meta.id), restored) {
+        let restored = restoring.restore_document(archived, faults).await;
+        let Meta { id, title, .. } = &archived.meta;
+        if let Some(is_same) = faults.record(format_args!("document {id} ({title:?})"), restored) {
             count += 1;
             folders.extend(is_same.then(|| archived.history_dir()));
         }
     }
     let of_others: BTreeSet<_> = contents.documents.iter().map(ArchivedDocument::history_dir).collect();
     let is_wanted = |folder: &str| folders.contains(folder) || only.is_none() && !of_others.contains(folder);
-    faults.record("the history", restoring.restore_objects(is_wanted).await);
+    let restored = restoring.restore_objects(is_wanted, faults).await;
+    faults.record("the history", restored);
+    if only.is_none() {
+        restoring.verify_remaining_entries(faults);
+    }
     service.auth.audit.record(&restoring.claims, AuditAction::Restored, only, &restoring.time.1).await;
     service.auth.wait_saved().await;
     println!("Restored {count} documents to their state at {made}.");
     Ok(())
 }
 
-/// Opens an archive and the earlier ones that it depends on. The manifest lists the documents from all.
-fn open_chain(file: &Path) -> Result<(Manifest, Vec<OpenArchive>), Failure> {
-    let open =
-        |file: &Path| open(file).map_err(|why| format!("{} is not a readable backup: {why}", file.display()));
-    let ((mut contents, chain, last), mut archives) = (open(file)?, Vec::new());
-    chain.check_earlier(file)?;
-    for (at, (name, _)) in chain.earlier.iter().enumerate() {
-        let (Manifest { mut documents, .. }, then, mut archive) = open(&file.with_file_name(name))?;
-        let is_here = |item: Option<&(u64, usize)>| item.is_some_and(|(_, held_by)| *held_by == at);
-        documents.retain(|it| is_here(chain.documents.get(it.meta.id.as_str())));
-        let folders: BTreeSet<_> = documents.iter().map(ArchivedDocument::history_dir).collect();
-        archive.objects.retain(|name| match then.objects.contains_key(name) {
-            true => is_here(chain.objects.get(name)),
-            // History that was still in the cluster belongs to its document.
-            false => name.rsplit_once('/').is_some_and(|(folder, _)| folders.contains(folder)),
-        });
-        contents.documents.extend(documents);
-        archives.push(archive);
-    }
-    archives.push(last);
-    Ok((contents, archives))
-}
-
-fn open(file: &Path) -> Result<(Manifest, Chain, OpenArchive), Failure> {
-    let mut zip = ZipArchive::new(File::open(file)?)?;
-    let mut contents: Manifest = serde_json::from_reader(BufReader::new(zip.by_name(CONTENTS)?))?;
-    let chain = match contents.version {
-        1 => Chain::default(),
-        VERSION => serde_json::from_reader(BufReader::new(zip.by_name(CHAIN)?))?,
-        other => return Err(format!("format version {other} requires a newer rustidocs-server").into()),
-    };
-    if contents.version == VERSION && zip.comment().is_empty() {
-        println!("Warning: {} is incomplete. An earlier backup may have the missing data.", file.display());
-    }
-    contents.documents.iter_mut().for_each(|it| it.archive = chain.earlier.len());
-    let objects =
-        zip.file_names().flatten().filter_map(|it| Some(it.strip_prefix(OBJECTS)?.to_owned())).collect();
-    Ok((contents, chain, OpenArchive { zip, objects }))
-}
-
 impl ArchivedDocument {
-    fn history_dir(&self) -> String {
+    pub(super) fn history_dir(&self) -> String {
         history::history_dir(self.meta.id.as_str(), self.meta.created)
     }
 }
@@ -170,9 +126,11 @@ impl Restorer {
     }
 
     fn restore_secret(&mut self, file: &Path) -> Result<(), Failure> {
-        let Some(Ok(archived)) = self.archives.last_mut().map(|it| read(&mut it.zip, SECRET)) else {
+        let latest = self.archives.values_mut().next_back();
+        let Some(archive) = latest.filter(|it| it.reader.names().any(|name| name == SECRET)) else {
             return Ok(());
         };
+        let archived = archive.read(SECRET)?;
         match fs::read(file) {
             Ok(known) if known == archived => {}
             Ok(_) => println!(
@@ -188,9 +146,12 @@ impl Restorer {
     async fn restore_document(
         &mut self,
         ArchivedDocument { meta, links, state, comments, archive }: &ArchivedDocument,
+        faults: &mut Report,
     ) -> Result<bool, Failure> {
-        let zip = &mut self.archives.get_mut(*archive).ok_or("its archive is missing")?.zip;
-        let (update, service, id) = (read(zip, state)?, self.replicas.service(), &meta.id);
+        let archive = self.archives.get_mut(archive).ok_or("its archive is missing")?;
+        let update = archive.read(state)?;
+        let service = self.replicas.service();
+        let id = &meta.id;
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
         let (mut is_same, revocations) = (true, &service.auth.revocations);
@@ -264,8 +225,9 @@ impl Restorer {
                 service.client.call(links::store_command(&id.links_key(), link)).await?;
             }
         }
-        if let Some(name) = comments {
-            let json = read(zip, name)?;
+        if let Some(name) = comments
+            && let Some(json) = faults.record(format_args!("the comments on {id}"), archive.read(name))
+        {
             Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
         (marker.version, marker.label) = (Some(HistoryReason::Named), Some(self.time.1.clone()));
@@ -274,22 +236,30 @@ impl Restorer {
     }
 
     /// Restores objects in the selected directories that are missing or corrupt in the store.
-    async fn restore_objects(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<(), Failure> {
+    async fn restore_objects(
+        &mut self,
+        is_wanted: impl Fn(&str) -> bool,
+        faults: &mut Report,
+    ) -> Result<(), Failure> {
         let Some(history) = self.replicas.service().history.clone() else { return Ok(()) };
-        for OpenArchive { zip, objects } in self.archives.iter_mut().rev() {
-            for name in objects.iter().filter(|it| it.rsplit_once('/').is_some_and(|(it, _)| is_wanted(it))) {
-                if !matches!(history.store.get(name).await, Ok(Some(_))) {
-                    history.store.put(name, read(zip, &format!("{OBJECTS}{name}"))?).await?;
+        for archive in self.archives.values_mut().rev() {
+            for name in std::mem::take(&mut archive.objects) {
+                if name.rsplit_once('/').is_some_and(|(folder, _)| is_wanted(folder))
+                    && !matches!(history.store.get(&name).await, Ok(Some(_)))
+                    && let Some(bytes) = faults.record("an object", archive.read(&format!("{OBJECTS}{name}")))
+                {
+                    history.store.put(&name, bytes).await?;
                 }
             }
         }
         Ok(())
     }
-}
 
-/// Reads a file from the archive and verifies its CRC.
-fn read(zip: &mut ZipArchive<File>, name: &str) -> Result<Bytes, Failure> {
-    let (mut bytes, mut file) = (Vec::new(), zip.by_name(name)?.take(HISTORY_READ_BYTES_MAX as u64));
-    file.read_to_end(&mut bytes)?;
-    if file.limit() > 0 { Ok(bytes.into()) } else { Err(format!("{name} is too long").into()) }
+    /// Reports damage to the rest of the latest archive, such as the audit log.
+    fn verify_remaining_entries(&mut self, faults: &mut Report) {
+        let Some(archive) = self.archives.values_mut().next_back() else { return };
+        while let Some(name) = archive.reader.unread.pop_first() {
+            faults.record("a file that this restore did not need", archive.reader.verify(&name));
+        }
+    }
 }

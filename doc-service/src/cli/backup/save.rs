@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufWriter, Seek};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -24,11 +24,12 @@ use zip::ZipWriter;
 use zip::write::{PreparedZipFile, SimpleFileOptions};
 
 use super::chain::{self, CHAIN, Chain, UNKNOWN};
-use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
+use super::new_file::NewFile;
+use super::{ArchivedDocument, CONTENTS, Manifest, OBJECTS, Report, SECRET, SPARE, VERSION};
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
-use crate::room::save::{external_write, load};
+use crate::room::save::{external_write, load, tail};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::audit::{self, AuditFilter};
@@ -49,7 +50,7 @@ const DOCUMENTS_AT_ONCE: usize = 16;
 
 struct Archive<'s> {
     service: &'s Service,
-    faults: &'s mut ErrorCount,
+    faults: &'s mut Report,
     zip: ZipWriter<BufWriter<File>>,
     names: BTreeSet<String>,
     chain: Chain,
@@ -77,24 +78,37 @@ struct ExpectedHistory {
     trash_entry: Option<String>,
 }
 
-/// Writes the archive. The file is only renamed into place once it is complete, so an existing archive stays
-/// intact until then.
+/// Writes and verifies a new archive.
 pub(super) async fn save(
     service: &Service,
     file: &Path,
     since: Option<&Path>,
     data: Option<&Path>,
-    faults: &mut ErrorCount,
+    faults: &mut Report,
 ) -> Result<(), Failure> {
     let read = |path| Chain::ending_with(path).map_err(|why| format!("--since {}: {why}", path.display()));
     let previous = since.map(read).transpose()?.unwrap_or_default();
     previous.check_earlier(file)?;
-    let unfinished = PathBuf::from(format!("{}.part", file.display()));
-    let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
-    let (time, zip) = (now_ms(), ZipWriter::new(BufWriter::new(created)));
+    let new = NewFile::create(file)?;
+    let summary = Box::pin(write(service, &new.file, previous, data, faults)).await?;
+    new.finish(file).await?;
+    faults.note(format_args!("{} contains {summary}", file.display()));
+    Ok(())
+}
+
+/// Writes everything that is not in the `previous` archives to an empty file. Returns a summary.
+pub(super) async fn write(
+    service: &Service,
+    file: &File,
+    previous: Chain,
+    data: Option<&Path>,
+    faults: &mut Report,
+) -> Result<String, Failure> {
+    let is_incremental = !previous.earlier.is_empty();
+    let time = now_ms();
+    let zip = ZipWriter::new(BufWriter::new(file.try_clone()?));
     let (names, documents, histories) = Default::default();
-    let chain =
-        Chain { time, earlier: previous.earlier, documents: previous.documents, objects: BTreeMap::new() };
+    let chain = Chain { time, earlier: previous.earlier, documents: previous.documents, ..Chain::default() };
     let mut archive = Archive { service, faults, zip, names, chain, documents, histories };
     archive.add_changed_documents().await?;
     // Back up objects after the documents, because parts of a document's history may move from the cluster to
@@ -121,21 +135,14 @@ pub(super) async fn save(
         archive.faults.record("the member list", service.auth.members.team().await).unwrap_or_default();
     let documents = std::mem::take(&mut archive.documents);
     let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
-    archive.add(CONTENTS, &serde_json::to_vec(&contents)?)?;
     let saved = contents.documents.len();
     let unchanged = archive.chain.documents.len() - saved;
-    archive.finish()?;
-    if faults.0 > 0 && fs::metadata(file).is_ok() {
-        println!("Kept the existing {}. The incomplete backup is {}.", file.display(), unfinished.display());
-        return Ok(());
+    archive.finish(&contents)?;
+    let mut summary = format!("{saved} documents and {} members.", team.accounts.len());
+    if is_incremental {
+        summary += &format!("\n{unchanged} unchanged documents are in the earlier backups.");
     }
-    fs::rename(&unfinished, file)?;
-    fs::sync_dir(file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?;
-    println!("{} contains {saved} documents and {} members.", file.display(), team.accounts.len());
-    if since.is_some() {
-        println!("{unchanged} unchanged documents are in the earlier backups.");
-    }
-    Ok(())
+    Ok(summary)
 }
 
 /// Adds the objects that differ from the `previous` ones. Verifies that the backup has every part of the
@@ -190,7 +197,7 @@ async fn save_objects(
     // Objects that were added or deleted during the backup are not on both lists.
     for name in archive.faults.record("the list of objects", read_inventory().await).unwrap_or_default() {
         if expected.contains(&name) && !archive.names.contains(&format!("{OBJECTS}{name}")) {
-            archive.faults.record(&name, Err::<(), _>(MISSING));
+            archive.faults.skip(&name, MISSING);
         }
     }
     for ExpectedHistory { id, created, end, archived, trash_entry } in std::mem::take(&mut archive.histories)
@@ -204,22 +211,22 @@ async fn save_objects(
             None => false,
         };
         if is_incomplete && !is_purged {
-            archive
-                .faults
-                .record(format_args!("part of the history of document {id}"), Err::<(), _>(MISSING));
+            archive.faults.skip(format_args!("part of the history of document {id}"), MISSING);
         }
     }
     Ok(())
 }
 
 /// Finds the documents in all workspaces, including those that have never been saved, and their digests.
-async fn all_documents(service: &Service, faults: &mut ErrorCount) -> Result<BTreeMap<String, u64>, Failure> {
+async fn all_documents(service: &Service, faults: &mut Report) -> Result<BTreeMap<String, u64>, Failure> {
     // A scan may miss a document whose slot is migrating, so also read the catalog.
     let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await?;
     let mut found = match chain::digests(&service.client, &Slot::all().map(Slot::number).collect()).await {
         Ok(digests) => digests,
         Err(why) => {
-            println!("Reading all documents, because the cluster cannot report what has changed: {why}");
+            faults.note(format_args!(
+                "Reading all documents, because the cluster cannot report what has changed: {why}"
+            ));
             let keys = service.client.scan("doc:{*}*").await;
             let keys = faults.record("all documents outside the default workspace", keys);
             let id =
@@ -232,17 +239,18 @@ async fn all_documents(service: &Service, faults: &mut ErrorCount) -> Result<BTr
 }
 
 async fn read_document(service: &Service, id: &DocumentId) -> Result<StoredDocument, CatalogError> {
-    let meta = match external_write::ingest(&service.catalog, &service.memory, id).await? {
+    let meta = match external_write::ingest(service.directory.context(), id).await? {
         MetaLookup::Document(meta) => meta,
         _ => service.info(id).await?,
     };
     let progress = service.client.call(Command::new("HGET").key(id.meta_key()).arg(PROGRESS_FIELD)).await?;
-    let content = DocumentClient::new(&service.client, id).load().await?;
+    let mut content = DocumentClient::new(&service.client, id).load().await?;
     // This does not use the object store, so the content is backed up even if the store is unavailable.
     let objects = match &service.history {
         Some(history) => history.pending_objects(&meta, content.clone()).await?,
         None => Vec::new(),
     };
+    tail::merge(&service.client, id, &mut content).await?;
     let threads = Comments::for_document(&service.client, id).export().await?;
     let links = service.auth.links.list(id).await?;
     let archived = ArchivedDocument { meta, links, state: String::new(), comments: None, archive: 0 };
@@ -308,7 +316,9 @@ impl Archive<'_> {
         match exported.unwrap_or_else(|error| Err(error.into())) {
             Ok(Body::Content(_, bytes, _)) => self.add(&format!("{folder}/{name}.{ending}"), &bytes)?,
             Ok(_) => {}
-            Err(why) => println!("Could not export a readable copy of document {id}: {why}"),
+            Err(why) => {
+                self.faults.note(format_args!("Could not export a readable copy of document {id}: {why}"))
+            }
         }
         self.chain.documents.insert(id.clone(), (UNKNOWN, self.chain.earlier.len()));
         let created = meta.created;
@@ -326,12 +336,20 @@ impl Archive<'_> {
     }
 
     /// Only an archive without errors can be the basis of another backup.
-    fn finish(mut self) -> Result<(), Failure> {
+    fn finish(mut self, contents: &Manifest) -> Result<(), Failure> {
+        let id = rng::random_u64();
+        self.chain.id = Some(id);
+        let contents = serde_json::to_vec(contents)?;
+        let chain = serde_json::to_vec(&self.chain)?;
+        self.add(CONTENTS, &contents)?;
+        self.add(&format!("{SPARE}{CHAIN}"), &chain)?;
+        self.add(&format!("{SPARE}{CONTENTS}"), &contents)?;
+
         let writer = self.zip.get_ref().ok_or("the archive is closed")?;
         let offset = writer.get_ref().stream_position()? + writer.buffer().len() as u64;
-        self.add(CHAIN, &serde_json::to_vec(&self.chain)?)?;
-        if self.faults.0 == 0 {
-            self.zip.set_comment(chain::comment(rng::random_u64(), offset))?;
+        self.add(CHAIN, &chain)?;
+        if self.faults.skipped == 0 {
+            self.zip.set_comment(chain::comment(id, offset))?;
         }
         Ok(self.zip.finish()?.into_inner().map_err(|error| error.into_error())?.sync_all()?)
     }

@@ -1,5 +1,9 @@
 //! Tests backup archives and the handling of corrupt files, as described in `docs/hosting/backup.md`.
 
+mod as_root;
+mod damaged_archives;
+mod schedule;
+
 use std::io::Read;
 use std::path::Path;
 use std::process::Command;
@@ -143,7 +147,13 @@ fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
             run(binary::SERVER, &[arguments, &["--cluster", &new.cluster.url()]].concat());
         assert!(!is_done && printed.contains(why), "{printed}");
     };
-    assert_fails(&["backup", &full, "--since", &third], "cannot replace 1.zip");
+    let original = std::fs::read(&full).unwrap();
+    assert_fails(&["backup", &full], "1.zip already exists");
+    assert_fails(&["backup", &full, "--since", &third], "1.zip already exists");
+    assert_fails(&["backup", &second, "--since", &full], "2.zip already exists");
+    std::fs::hard_link(&full, format!("{full}.busy.part")).unwrap();
+    assert_fails(&["backup", &format!("{full}.busy")], "busy.part already exists");
+    assert!(std::fs::read(&full).unwrap() == original, "the archive should be unchanged");
     std::fs::copy(&second, &full).unwrap();
     assert_fails(&["restore", &third], "1.zip is missing or was replaced");
 }
@@ -170,12 +180,13 @@ fn data_directory_remembers_its_object_store() {
     service.terminate();
     let mistyped = ["--objects", &format!("{objects}-typo")];
     let _service = Service::start_standalone(folder.path(), port, &mistyped);
+    std::fs::remove_file(&file).unwrap();
     let (is_done, printed) = run(binary::SERVER, &["backup", &file, "--data", data]);
     assert!(is_done, "a mistyped store should not replace the remembered one: {printed}");
 }
 
 #[test]
-fn incomplete_backup_fails_and_keeps_the_previous_archive() {
+fn incomplete_backup_fails() {
     let cluster = Cluster::start_rustidocs(3, 0);
     let path = |name: &str| cluster.dir().path().join(name).display().to_string();
     let (url, file, objects, empty) = (cluster.url(), path("all.zip"), path("objects"), path("empty"));
@@ -183,14 +194,17 @@ fn incomplete_backup_fails_and_keeps_the_previous_archive() {
     let user = TestUser::admin(&stage.service);
     let gone = user.create_text("Gone", "one");
     user.request(&format!("DELETE /documents/{gone}"), NULL);
-    let backup = |more: &[&str]| run(binary::SERVER, &[&["backup", &file, "--cluster", &url], more].concat());
+    let backup = |more: &[&str]| {
+        let _ = std::fs::remove_file(&file);
+        run(binary::SERVER, &[&["backup", &file, "--cluster", &url], more].concat())
+    };
     assert!(backup(&["--objects", &objects]).0);
-    let complete = std::fs::read(&file).unwrap();
+    let complete = format!("{file}.complete");
+    std::fs::rename(&file, &complete).unwrap();
 
     let assert_fails = |more: &[&str], why: &str| {
         let (is_done, printed) = backup(more);
         assert!(!is_done && printed.contains(why), "{printed}");
-        assert!(std::fs::read(&file).unwrap() == complete, "the previous archive should be kept");
     };
     assert_fails(&[], "specify it with --objects");
     assert_fails(&["--objects", &empty], "is not this cluster's object store");
@@ -199,8 +213,7 @@ fn incomplete_backup_fails_and_keeps_the_previous_archive() {
     std::fs::rename(format!("{objects}/moved"), format!("{objects}/trash")).unwrap();
     std::fs::remove_dir_all(format!("{objects}/documents")).unwrap();
     assert_fails(&["--objects", &objects], &format!("part of the history of document {gone}"));
-    let next = ["backup", &format!("{file}.2"), "--since", &file, "--cluster", &url, "--objects", &objects];
-    assert!(!run(binary::SERVER, &next).0, "an incremental backup should also notice the loss");
+    assert_fails(&["--objects", &objects, "--since", &complete], "missing from the object store");
 
     let marker = std::fs::read_dir(format!("{objects}/ids")).unwrap().next().unwrap().unwrap();
     std::fs::write(marker.path(), "").unwrap();

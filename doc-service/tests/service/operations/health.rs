@@ -275,3 +275,28 @@ async fn members_keep_editing_other_documents_while_a_shard_is_down() {
     assert_eq!((&health["status"], &health["unavailable_shards"]), (&json!("degraded"), &json!(1)));
     assert_eq!(status(&ben), 401);
 }
+
+#[test]
+fn search_on_a_full_disk_fails_clearly_and_is_reported_until_it_recovers() {
+    let index = TestDir::new("full-index");
+    let options = ["--index", index.path().to_str().unwrap(), "--save-every", "50ms"];
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &options);
+    let user = TestUser::admin(&stage.service);
+    let search = || user.try_request("GET /documents?search=plan", Value::Null);
+    let is_reported = || user.try_request("GET /healthz", Value::Null).body.contains("its search index");
+    let first = user.create_text("First plan", "one");
+    wait::until("the document is indexed", || search().body.contains("First plan"));
+
+    stage.service.process().unwrap().limit_file_size(Some(0));
+    user.create_text("Second plan", "two");
+    let failed = wait::until_some("search fails", || Some(search()).filter(|it| it.status == 503));
+    assert!(failed.error().contains("free disk space") && !failed.body.contains(options[1]), "{failed:?}");
+    wait::until("the health check reports the index", is_reported);
+    assert_eq!(search().status, 503);
+
+    stage.service.process().unwrap().limit_file_size(None);
+    wait::until("search works again", || search().body.contains("Second plan"));
+    // A deletion makes the service write both of its indexes now, instead of within a minute.
+    user.request(&format!("DELETE /documents/{first}"), Value::Null);
+    wait::until("the problem is gone", || !is_reported());
+}
