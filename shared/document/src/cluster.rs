@@ -45,7 +45,7 @@ pub enum ProblemKind {
     DamagedSlots,
     /// A replica could not replace its primary, and neither could any other replica in the shard.
     NotElectable,
-    /// A service cannot reach the object store.
+    /// A service cannot use its object store, search index or backup destination.
     StoreUnavailable,
     /// A shard failed to save a test write.
     NotSaving,

@@ -21,6 +21,7 @@
 //! - [`text`]: text documents, including the visible text, undo support, and anchors that move with the
 //!   surrounding text.
 //! - [`rich`]: Tiptap, BlockNote and Lexical documents as ProseMirror JSON, HTML and Markdown.
+//! - [`data`]: edits a Yjs application's maps and arrays with JSON Patch.
 //! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list. [`cluster`]: the
 //!   machines that store the documents.
 //! - [`api`]: pages and times, as the API sends them.
@@ -36,6 +37,7 @@
 pub mod api;
 pub mod catalog;
 pub mod cluster;
+pub mod data;
 pub mod guard;
 pub mod history;
 pub mod other_roots;

@@ -67,12 +67,12 @@ fn lists_and_removes_extra_data_in_a_text_document() {
     ];
     for (name, hide) in places {
         let mut document = merge_updates(DocumentKind::Text, &[text_update()]);
-        assert_eq!(document.extra_block_count(), 0);
+        assert_eq!(document.non_text_block_count(), 0);
         document.accept(&build_update(2, |txn| hide(txn, &"x".repeat(BYTES)))).unwrap();
         let found = list_roots(&document);
         assert_eq!(names(&document), [name]);
         assert!(found.has_own_content && (BYTES..BYTES + 200).contains(&found.bytes), "{found:?}");
-        assert_ne!(document.extra_block_count(), 0, "{name}");
+        assert_ne!(document.non_text_block_count(), 0, "{name}");
 
         remove(&mut document, None);
         assert_eq!(
@@ -136,7 +136,7 @@ fn spreadsheet_rejects_extra_root_types() {
         build_update(5, |txn| _ = txn.get_or_insert_map(SHEETS).insert(txn, "s0", MapPrelim::default()));
     for (root, update) in updates {
         let mut document = merge_updates(DocumentKind::Sheet, std::slice::from_ref(&sheet));
-        assert_eq!((document.accept(&name), document.extra_block_count()), (Ok(ApplyOutcome::New), 0));
+        assert_eq!((document.accept(&name), document.non_text_block_count()), (Ok(ApplyOutcome::New), 0));
         let before = document.snapshot().unwrap();
         assert_eq!(document.accept(&update), Err(UpdateValidationError::OutsideSheets), "{root}");
         assert_eq!(document.snapshot().unwrap(), before);

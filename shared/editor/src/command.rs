@@ -177,7 +177,7 @@ pub enum Operation {
     /// Creates a table from a range, or from the region around a single cell. The first row is the header.
     MakeTable { range: RangeRef },
     /// Sorts the table around a range, or only the range's rows if it has several. If `header` is true, the
-    /// first row stays in place. If it is omitted, the header row is detected automatically.
+    /// first row stays in place. If it is omitted, the header row is detected, and doubt is an error.
     Sort {
         range: RangeRef,
         by: Vec<SortBy>,
@@ -204,12 +204,16 @@ pub enum Operation {
     /// Removes the sheet's filter.
     RemoveFilter,
     /// Inserts a chart for a range, or for the table around a single cell. `more` lists additional,
-    /// non-adjacent ranges.
+    /// non-adjacent ranges. Without a `kind`, one is chosen to suit the data.
     InsertChart {
         range: RangeRef,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[ts(as = "Option<_>", optional)]
         more: Vec<RangeRef>,
+        #[ts(optional)]
+        kind: Option<ChartKind>,
+        #[ts(optional)]
+        title: Option<String>,
     },
     /// Changes the chart with this id.
     ChangeChart {

@@ -32,12 +32,14 @@
 //! - [`records`]: the rows of a table, by id and column name.
 //! - [`limits`]: command size limits for a process that serves multiple users.
 //! - [`comments`]: threads on text and cells, and suggestions.
+//! - [`base`]: runs commands that were written for an earlier state of the workbook.
 //! - [`draft`]: keeps the references in a partially typed formula correct while other users move cells.
 //! - `oracle` (feature `testing`): a test model that predicts the result of concurrent edits to a sample
 //!   price list.
 
 pub mod address;
 mod apply;
+pub mod base;
 pub mod command;
 pub mod comments;
 pub mod draft;

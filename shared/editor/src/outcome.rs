@@ -21,6 +21,8 @@ pub struct CommandOutcome {
     pub records: Option<(SheetId, Vec<String>)>,
     /// The sheet that the command added.
     pub new_sheet: Option<SheetId>,
+    /// The id of the chart that the command added.
+    pub new_chart: Option<String>,
     /// The number of records that an upsert added.
     pub added: Option<usize>,
     /// True if the user's personal filters may have changed which rows are visible.
@@ -116,7 +118,9 @@ pub enum CommandRejection {
     NotFound,
     /// The search text occurs more than once, but the command does not target all matches. Contains the
     /// number of matches.
-    #[error("the text was found {0} times: use a more specific search, or set \"all\": true")]
+    #[error(
+        "the text was found {0} times: use a more specific search, or set \"all\": true if the command has that field"
+    )]
     Ambiguous(usize),
     /// The command does not specify exactly one location in the text.
     #[error("specify exactly one location: {0}")]

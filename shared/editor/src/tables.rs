@@ -149,7 +149,22 @@ impl<'a> Table<'a> {
             let col = self.column(column).map_err(|error| error.at(&format!("/by/{index}/column")))?;
             keys.push(SortKey { col, descending: *descending });
         }
+        self.check_header_is_known()?;
         self.sort_by_keys(user, &keys)
+    }
+
+    /// Fails if the first row looks like data, although the table's columns are listed under its names.
+    fn check_header_is_known(&mut self) -> Result<(), CommandRejection> {
+        let Region { range, header } = self.region;
+        if header || self.header.is_some() || range.cols() < 2 || range.rows() < 2 {
+            return Ok(());
+        }
+        self.read_names();
+        if self.names_row == range.first_row && self.scope.sheet.has_header(range) {
+            let message = "the first row may be a header: set `header` to true or false";
+            return Err(reject(ErrorCode::AmbiguousReference, message).at("/header"));
+        }
+        Ok(())
     }
 
     /// Returns the action that sorts the table by the column closest to the active cell.

@@ -1,12 +1,16 @@
-//! Text document commands. Positions are zero-based Unicode character offsets.
+//! Text document commands. Positions are zero-based Unicode character offsets, and do not count embeds.
 
 use std::ops::Range;
 
 use rustidocs_document::TextDocument;
-use rustidocs_document::rich::{Placement, RichTextError, RichTextNode, RichTextView, RootChoice};
-use rustidocs_document::text::{VisibleText, normalize_newlines, words};
+use rustidocs_document::data::PatchError;
+use rustidocs_document::rich::{
+    Placement, RichFormat, RichTextError, RichTextNode, RichTextView, RootChoice, RowPlacement,
+};
+use rustidocs_document::text::{EMBED, VisibleText, normalize_newlines, words};
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
 
 use crate::outcome::CommandRejection;
@@ -41,6 +45,15 @@ pub enum TextCommand {
         find: String,
         #[serde(flatten)]
         blocks: RichContent,
+    },
+    /// Inserts a row into a rich text table, next to the row that contains the text `before` or `after`.
+    /// `cells` has inline Markdown for each column.
+    InsertRow { cells: Vec<String>, before: Option<String>, after: Option<String> },
+    /// Changes a Yjs application's maps and arrays with a JSON Patch (RFC 6902). Paths start with the name of
+    /// a root.
+    Patch {
+        #[schema(value_type = Vec<Object>)]
+        patch: Vec<Value>,
     },
     /// Deletes text.
     Delete {
@@ -85,8 +98,41 @@ pub struct RichContent {
 pub struct TextOutcome {
     /// The updates to publish, in order.
     pub updates: Vec<Vec<u8>>,
-    /// Number of locations the command matched.
+    /// Number of locations the command matched, or of operations in a patch.
     pub places: usize,
+    /// The changes to plain text, in order. `None` if the command has changed other content.
+    pub splices: Option<Vec<Splice>>,
+}
+
+/// One change to plain text.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Splice {
+    /// The replaced characters, as offsets before the command.
+    pub range: Range<usize>,
+    /// The number of inserted characters.
+    pub inserted: usize,
+}
+
+impl TextCommand {
+    /// Returns the plain text that the command inserts, before its line endings are normalized.
+    pub fn inserted_text(&self) -> &str {
+        match self {
+            TextCommand::Insert { text, .. } | TextCommand::Append { text } => text,
+            TextCommand::Replace { with, .. } => with,
+            _ => "",
+        }
+    }
+
+    /// Returns the offset and the length of the target, if the command has an offset.
+    pub fn offset_mut(&mut self) -> Option<(&mut usize, usize)> {
+        match self {
+            TextCommand::Insert { at, .. } => Some((at.as_mut()?, 0)),
+            TextCommand::Delete { part } | TextCommand::Replace { part, .. } => {
+                Some((part.at.as_mut()?, part.length?))
+            }
+            _ => None,
+        }
+    }
 }
 
 /// Executes a command. The caller must have checked the user's permissions.
@@ -100,9 +146,10 @@ pub fn apply_to_text(
     command: TextCommand,
 ) -> Result<TextOutcome, CommandRejection> {
     // Only commands that search need the view.
-    let is_append = matches!(command, TextCommand::AppendRich { after: None, .. });
-    let view = if is_append { None } else { rich_view(document)? };
-    let text = view.as_ref().map_or(document.visible(), RichTextView::text).clone();
+    let needs_no_view =
+        matches!(command, TextCommand::AppendRich { after: None, .. } | TextCommand::Patch { .. });
+    let view = if needs_no_view { None } else { rich_view(document)? };
+    let text = view.as_ref().map_or_else(|| document.text_without_embeds(), |view| view.text().clone());
     let (end, search) = (text.len(), |wanted: &str, all| find(&text, wanted, all));
     let at_offset = |at: usize, length| match at.saturating_add(length) {
         _ if view.is_some() => Err(CommandRejection::NoPlace("rich text has no offsets, so search for text")),
@@ -118,9 +165,9 @@ pub fn apply_to_text(
         Some(_) => Ok(search(wanted, false)?.remove(0)),
         None => Err(CommandRejection::NoPlace("plain text has no blocks, so use `insert` or `replace`")),
     };
-    let mut write = |target, placement, content| {
-        let updates = Vec::from_iter(document.write_rich(&target, placement, &content)?);
-        Ok(TextOutcome { updates, places: 1 })
+    let mut write = |target, placement, (content, format)| {
+        let updates = Vec::from_iter(document.write_rich(&target, placement, &content, format)?);
+        Ok(TextOutcome { updates, places: 1, splices: None })
     };
     let (places, text) = match command {
         TextCommand::AppendRich { blocks, target, after } => {
@@ -131,7 +178,21 @@ pub fn apply_to_text(
             return write(RootChoice::default(), Placement::Instead(block(&find)?), blocks.parse()?);
         }
         TextCommand::Append { text } if view.is_some() => {
-            return write(RootChoice::default(), Placement::End, RichTextNode::from_markdown(&text)?);
+            let content = RichTextNode::from_markdown(&text)?;
+            return write(RootChoice::default(), Placement::End, (content, RichFormat::Markdown));
+        }
+        TextCommand::InsertRow { cells, before, after } => {
+            let placement = match (before, after) {
+                (Some(next), None) => RowPlacement::Before(block(&next)?),
+                (None, Some(previous)) => RowPlacement::After(block(&previous)?),
+                _ => return Err(CommandRejection::NoPlace("before or after")),
+            };
+            let updates = Vec::from_iter(document.insert_table_row(&placement, &cells)?);
+            return Ok(TextOutcome { updates, places: 1, splices: None });
+        }
+        TextCommand::Patch { patch } => {
+            let updates = Vec::from_iter(document.patch(&patch).map_err(patch_rejection)?);
+            return Ok(TextOutcome { updates, places: patch.len(), splices: None });
         }
         TextCommand::Append { text } => (at_offset(end, 0)?, text),
         // In rich text, the match is included so that it lends its formatting to the new text.
@@ -148,10 +209,15 @@ pub fn apply_to_text(
         TextCommand::Delete { part } => (resolve(part)?, String::new()),
         TextCommand::Replace { part, with } => (resolve(part)?, with),
     };
-    Ok(TextOutcome { places: places.len(), updates: replace(document, view.as_ref(), &places, &text)? })
+    replace_places(document, view.as_ref(), &places, &text)
 }
 
-/// Replaces the matches of a search in the [`rich_view`], or else in the plain text. Returns the updates.
+fn patch_rejection(PatchError { code, message, pointer }: PatchError) -> CommandRejection {
+    CommandRejection::Record { code, message, pointer: format!("/patch{pointer}") }
+}
+
+/// Replaces the matches of a search in the [`rich_view`], or else in the visible text, whose embeds are kept.
+/// Returns the updates.
 ///
 /// # Errors
 ///
@@ -162,12 +228,29 @@ pub fn replace(
     places: &[Range<usize>],
     with: &str,
 ) -> Result<Vec<Vec<u8>>, CommandRejection> {
+    if view.is_some() {
+        return Ok(replace_places(document, view, places, with)?.updates);
+    }
+    let without_embeds: Vec<_> = places.iter().map(|place| document.range_without_embeds(place)).collect();
+    let has_embeds = places.iter().zip(&without_embeds).any(|(place, letters)| place.len() > letters.len());
+    let with = if has_embeds { with.replace(EMBED, "") } else { with.to_owned() };
+    Ok(replace_places(document, None, &without_embeds, &with)?.updates)
+}
+
+/// Like [`replace`], but positions in plain text do not count embeds.
+fn replace_places(
+    document: &mut TextDocument,
+    view: Option<&RichTextView>,
+    places: &[Range<usize>],
+    with: &str,
+) -> Result<TextOutcome, CommandRejection> {
     EditError::check_limit(places.len().saturating_mul(with.len()), LONG_MESSAGE_BYTES_MAX)?;
     if let Some(view) = view {
-        return Ok(Vec::from_iter(document.replace_rich(view, places, with)?));
+        let updates = Vec::from_iter(document.replace_rich(view, places, with)?);
+        return Ok(TextOutcome { updates, places: places.len(), splices: None });
     }
     // Words that only served as context keep their authors, comments and concurrent edits.
-    let old = document.visible().slice(places.first().cloned().unwrap_or_default());
+    let old = document.text_without_embeds().slice(places.first().cloned().unwrap_or_default());
     let with = normalize_newlines(with);
     let (old, new) = (words(&old), words(&with));
     let head = old.iter().zip(&new).take_while(|(one, other)| one == other).count();
@@ -180,12 +263,16 @@ pub fn replace(
     let [skipped, deleted] =
         [&old[..head], &old[head..old.len() - tail]].map(|it| it.concat().chars().count());
     let with = new[head..new.len() - tail].concat();
-    // Work backward so that earlier positions stay valid.
-    let updates = places
-        .iter()
-        .rev()
-        .filter_map(|it| document.splice(it.start + skipped, deleted, &with, 0).transpose());
-    Ok(updates.collect::<Result<_, _>>().map_err(EditError::from)?)
+    let inserted = with.chars().count();
+    let splice = |place: &Range<usize>| {
+        let start = place.start + skipped;
+        Splice { range: start..start + deleted, inserted }
+    };
+    let splices = Vec::from_iter(places.iter().map(splice));
+
+    let replacements = Vec::from_iter(splices.iter().map(|splice| (splice.range.clone(), &with[..])));
+    let updates = Vec::from_iter(document.replace_text(&replacements)?);
+    Ok(TextOutcome { updates, places: places.len(), splices: Some(splices) })
 }
 
 /// Returns the searchable text of a rich text document, or `None` for plain text.
@@ -212,11 +299,13 @@ pub fn check_plain_text(document: &TextDocument) -> Result<(), CommandRejection>
 }
 
 impl RichContent {
-    fn parse(self) -> Result<RichTextNode, CommandRejection> {
+    fn parse(self) -> Result<(RichTextNode, RichFormat), CommandRejection> {
         match (self.content, self.markdown, self.html) {
-            (Some(node), None, None) => Ok(node),
-            (None, Some(markdown), None) => Ok(RichTextNode::from_markdown(&markdown)?),
-            (None, None, Some(html)) => Ok(RichTextNode::from_html(&html)?),
+            (Some(node), None, None) => Ok((node, RichFormat::Json)),
+            (None, Some(markdown), None) => {
+                Ok((RichTextNode::from_markdown(&markdown)?, RichFormat::Markdown))
+            }
+            (None, None, Some(html)) => Ok((RichTextNode::from_html(&html)?, RichFormat::Html)),
             _ => {
                 let reason = "Specify exactly one of `content`, `markdown` and `html`.".to_owned();
                 Err(RichTextError::Invalid { pointer: String::new(), reason }.into())

@@ -334,6 +334,10 @@ impl Room {
     }
 
     fn apply_remote_update(&mut self, update: Bytes) {
+        // Every resync repeats the log's pending entries, whose dependencies may never arrive.
+        if self.document.pending_updates().any(|pending| pending == update) {
+            return;
+        }
         self.track_placeholders(&update);
         self.other_roots.mark_changed();
         match self.document.apply(&update) {

@@ -10,7 +10,7 @@ use crate::session::limits::OTHER_ROOTS_WAIT_MS;
 /// Tracks when a document's list of extra root types needs rebuilding.
 #[derive(Debug, Default)]
 pub(super) struct OtherRootsTracker {
-    /// Value of [`Document::extra_block_count`] when the list was built.
+    /// Value of [`Document::non_text_block_count`] when the list was built.
     extra_blocks: usize,
     /// True if the last list was not empty, in which case any edit may have removed one of its root types.
     has_roots: bool,
@@ -27,11 +27,13 @@ impl OtherRootsTracker {
 
     /// Rebuilds and returns the list if a rebuild is due.
     pub(super) fn take(&mut self, document: &Document, now_ms: u64) -> Option<OtherRoots> {
-        let is_stale = self.extra_blocks != document.extra_block_count() || self.has_roots && self.is_edited;
+        let is_stale =
+            self.extra_blocks != document.non_text_block_count() || self.has_roots && self.is_edited;
         if !is_stale || now_ms < self.next_ms {
             return None;
         }
-        let (extra_blocks, next_ms) = (document.extra_block_count(), now_ms + OTHER_ROOTS_WAIT_MS);
+        let extra_blocks = document.non_text_block_count();
+        let next_ms = now_ms + OTHER_ROOTS_WAIT_MS;
         *self = OtherRootsTracker { extra_blocks, has_roots: false, is_edited: false, next_ms };
         let list = other_roots::list(document.kind(), &full_state(document)?).ok()?;
         self.has_roots = list.count > 0;

@@ -169,6 +169,20 @@ fn missing_update_triggers_resync() {
 }
 
 #[test]
+fn update_that_is_still_pending_does_not_trigger_another_resync() {
+    let mut room = room();
+    let mut ben = Typist::new(9);
+    room.on_connect(Access::without_auth());
+    let _lost = ben.type_text(0, "a");
+    let pending = ben.type_text(1, "b");
+    room.on_message(RoomInboundMessage::Update(pending.clone()), 0);
+    drain_messages(&mut room, 0);
+
+    room.on_message(RoomInboundMessage::Update(pending), 0);
+    assert!(drain_messages(&mut room, 0).is_empty());
+}
+
+#[test]
 fn local_copy_is_shown_before_connecting() {
     let mut ben = Typist::new(9);
     ben.type_text(0, "copy");

@@ -278,16 +278,11 @@ impl Document {
         self.pending.iter()
     }
 
-    /// Returns the number of blocks recorded so far that may belong to [other roots](crate::other_roots). If
-    /// this count is unchanged, those roots have not grown.
-    pub fn extra_block_count(&self) -> usize {
-        self.structure.extra_blocks
-    }
-
-    /// Returns the number of blocks that are not part of the text in `content`, such as values and other
-    /// applications' root types. If this is zero, the document consists only of that text.
+    /// Returns the number of blocks recorded so far that are neither characters in `content` nor part of a
+    /// spreadsheet's maps: formatting, embeds and [other roots](crate::other_roots). If this is zero, a text
+    /// document is only plain text. The blocks may have been deleted since, so the reverse does not hold.
     pub fn non_text_block_count(&self) -> usize {
-        self.structure.others
+        self.structure.extra_blocks
     }
 
     /// Returns a lower bound on the document's [`Weight`](crate::update::Weight) in bytes. The guard retains

@@ -169,9 +169,6 @@ proptest! {
             perform(&mut people, who, what);
         }
         let mut sent: Vec<Vec<u8>> = people.iter().flat_map(|person| person.outbox.lock().clone()).collect();
-        // This unguarded client gets each edit only after its dependencies, because the bare engine can lose
-        // part of a pending edit. In the saved regression case, yrs 0.28.1 loses characters next to the
-        // halves of a split surrogate pair; the guarded document keeps them.
         let bare = HonestClient::new(50);
         let (mut strict, mut lenient) = (Document::new(DocumentKind::Text, 51), Document::new(DocumentKind::Text, 52));
         // From now on, the revision is updated with each edit instead of being computed.
@@ -182,6 +179,7 @@ proptest! {
                 break;
             }
             let update = sent.remove(turn.index(sent.len()));
+            bare.receive(&update);
             let applied = lenient.apply(&update);
             prop_assert!(matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Known | ApplyOutcome::Waits)), "{applied:?}");
             // An unpublished update with missing dependencies is dropped, so its author resends it.
@@ -190,23 +188,14 @@ proptest! {
                 let update = again.remove(0);
                 match strict.accept(&update) {
                     Ok(ApplyOutcome::Waits) => again.push(update),
-                    applied => {
-                        prop_assert!(matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "{applied:?}");
-                        bare.receive(&update);
-                    }
+                    applied => prop_assert!(matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "{applied:?}"),
                 }
             }
             prop_assert_eq!(strict.pending_updates().count(), 0);
         }
         while !again.is_empty() {
             let before = again.len();
-            again.retain(|update| {
-                let waits = strict.accept(update) == Ok(ApplyOutcome::Waits);
-                if !waits {
-                    bare.receive(update);
-                }
-                waits
-            });
+            again.retain(|update| strict.accept(update) == Ok(ApplyOutcome::Waits));
             prop_assert!(again.len() < before, "nothing should be pending once all updates have arrived");
         }
         for document in [&strict, &lenient] {

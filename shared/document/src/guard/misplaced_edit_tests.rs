@@ -86,3 +86,23 @@ proptest! {
         prop_assert_eq!(other.state_vector(), live.state_vector());
     }
 }
+
+#[test]
+fn garbage_that_extends_known_edits_is_not_misplaced() {
+    use yrs::{Map, MapPrelim, WriteTxn};
+
+    let mut client = Document::new(DocumentKind::Text, 1);
+    let create = |txn: &mut yrs::TransactionMut<'_>| {
+        txn.get_or_insert_map("map").insert(txn, "card", MapPrelim::from([("a", 1)]))
+    };
+    let (card, created) = client.edit(create).unwrap();
+    let mut service = Document::new(DocumentKind::Text, 2);
+    service.accept(&created.unwrap()).unwrap();
+
+    client.edit(|txn| card.insert(txn, "b", 2)).unwrap();
+    client.edit(|txn| txn.get_or_insert_map("map").remove(txn, "card")).unwrap();
+    // As Yjs encodes it: the deleted card, and one block of garbage for both of its keys.
+    let state = [&[1, 2, 1, 0, 33, 1, 3][..], b"map", &[4], b"card", &[1, 0, 2, 1, 1, 1, 0, 3]].concat();
+    assert_eq!(service.accept(&state), Ok(ApplyOutcome::New));
+    assert_eq!(service.revision(), client.revision());
+}

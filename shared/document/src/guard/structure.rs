@@ -20,7 +20,7 @@ use shared::protocol::state_vector::{ClientId, StateVector};
 
 use super::order::{Order, OrderEntry, OrderRejection};
 use crate::DocumentKind;
-use crate::roots::{CONTENT, META, OF_SHEET};
+use crate::roots::{CONTENT, OF_SHEET};
 use crate::update::UpdateValidationError;
 use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSPECIFIED, XML_TEXT};
 use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
@@ -92,8 +92,6 @@ pub(super) struct Structure {
     kind: DocumentKind,
     /// Hash of the list holding a text document's characters.
     text: u64,
-    /// Number of blocks that contain something other than document text.
-    pub(super) others: usize,
     /// Number of blocks that are neither characters in `content` nor in a spreadsheet's maps.
     pub(super) extra_blocks: usize,
 }
@@ -143,7 +141,6 @@ impl Structure {
             secret: RandomState::new(),
             kind,
             text: 0,
-            others: 0,
             extra_blocks: 0,
         };
         structure.text = structure.root_list(CONTENT, None).hash;
@@ -305,12 +302,12 @@ impl Structure {
         if block.end() <= known {
             return Ok(RecordOutcome::Known);
         }
-        // The rest of a partly known block must be in the same list as the known part.
+        // The rest of a partly known block must be in the same list as the known part. Garbage is in no list,
+        // and Yjs merges it across lists.
+        let continues_item = block.id.clock < known && block.kind != BlockKind::Gc;
         let last_list = || self.containing_list(Id { clock: known - 1, ..block.id });
         let entered = match self.list_for_block(block) {
-            Ok(list) if block.id.clock < known && last_list().hash != list.hash => {
-                Err(PlacementError::Strange)
-            }
+            Ok(list) if continues_item && last_list().hash != list.hash => Err(PlacementError::Strange),
             Ok(list) => self.insert_in_order(block, known, list, before)?,
             misplaced => misplaced,
         };
@@ -347,7 +344,7 @@ impl Structure {
     /// Records whether a block needs special wrapping for the merge engine, and whether it contains anything
     /// other than text.
     fn classify_content(&mut self, block: &UpdateBlock<'_>, list: List, before: &mut RollbackState) {
-        let BlockKind::Item { content, parent, .. } = block.kind else { return };
+        let BlockKind::Item { content, .. } = block.kind else { return };
         if list.hash == NO_LIST.hash {
             return;
         }
@@ -372,10 +369,6 @@ impl Structure {
         }
         self.extra_blocks +=
             usize::from(!(content == ItemContent::Deleted || in_text && content == ItemContent::Text));
-        let is_letters = in_text && matches!(content, ItemContent::Text | ItemContent::Format);
-        let is_about_it =
-            list.keyed && list.depth == 0 && (parent == Parent::Root(META) || parent == Parent::Neighbours);
-        self.others += usize::from(!(is_letters || is_about_it || content == ItemContent::Deleted));
     }
 
     fn list_between(&self, left: Option<Id>, right: Option<Id>) -> Result<List, PlacementError> {

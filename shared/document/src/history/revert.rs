@@ -2,15 +2,19 @@
 //!
 //! The author's insertions are deleted, and their deletions are restored in place. Values that another user
 //! has since set are kept, as are any paragraphs or other types that the author created and another user has
-//! written in. So is a replaced word that another user has rewritten again: restoring the 10 that became 20
+//! written in. Text that another user has since replaced is never restored: restoring the 10 that became 20
 //! and then 35 would produce 1035.
 
 use super::writer::{ListPosition, UpdateWriter};
 use super::{EditOrigin, Trace, TraceSegment};
 use crate::update::parser::{Id, Parent};
 
-/// Maximum length in UTF-16 code units of all versions of a rewritten word or phrase together.
-const REWRITTEN_UNITS_MAX: u32 = 200;
+/// Maximum length in UTF-16 code units of a phrase, which is either reverted as a whole or not at all.
+const PHRASE_UNITS_MAX: u32 = 200;
+
+/// A longer passage only counts as replaced if the new text is at most this many times shorter. Otherwise, a
+/// remark in place of a vandalized document would prevent its recovery.
+const SHORTENING_MAX: u32 = 4;
 
 struct Reverter<'t, 'l, 'a> {
     trace: &'t Trace<'l, 'a>,
@@ -45,14 +49,7 @@ impl<'a> Reverter<'_, '_, 'a> {
         // replica inserted between them then ends up after the restored text instead of splitting it.
         let mut run: Option<(Vec<TraceSegment>, ListPosition<'a>)> = None;
         let mut pieces = self.trace.segments(parent, None);
-        let is_boundary = |it: &TraceSegment| {
-            it.removed.is_none()
-                && it.added != self.them
-                && it.text().is_none_or(|it| it.contains(char::is_whitespace))
-        };
-        for piece in pieces.split_mut(is_boundary).filter(|word| self.is_rewritten(word)).flatten() {
-            (piece.added, piece.removed) = (EditOrigin::Earlier, piece.removed.map(|_| EditOrigin::Earlier));
-        }
+        self.keep_rewritten_passages(&mut pieces);
         for piece in pieces {
             let between = (left.replace(piece.last_id()), Some(piece.id));
             match piece.removed {
@@ -72,16 +69,94 @@ impl<'a> Reverter<'_, '_, 'a> {
         staying
     }
 
-    /// Returns true if the author replaced text here, and another user then replaced some of the new text.
-    fn is_rewritten(&self, word: &[TraceSegment]) -> bool {
-        let letters =
-            || word.iter().filter(|it| it.text().is_some_and(|it| it.contains(char::is_alphanumeric)));
-        word.iter().map(|it| it.len).sum::<u32>() <= REWRITTEN_UNITS_MAX
-            && word.iter().all(|it| it.text().is_none_or(|it| !it.contains('\n')) && it.as_type().is_none())
-            && letters().any(|it| it.added != self.them && it.removed == Some(self.them))
-            && letters().any(|it| it.added == self.them && !it.is_live_or_deleted_by(self.them))
-            && letters()
-                .any(|it| ![self.them, EditOrigin::Earlier].contains(&it.added) && it.removed.is_none())
+    /// Excludes the passages from the revert that other users have rewritten after the author.
+    fn keep_rewritten_passages(&self, pieces: &mut [TraceSegment]) {
+        let mut start = 0;
+        while start < pieces.len() {
+            let end = (start..pieces.len()).find(|at| self.ends_passage(pieces, *at)).unwrap_or(pieces.len());
+            let with_neighbors = &pieces[start.saturating_sub(1)..pieces.len().min(end + 1)];
+            if self.is_rewritten(with_neighbors) {
+                for piece in &mut pieces[start..end] {
+                    piece.added = EditOrigin::Earlier;
+                    piece.removed = piece.removed.map(|_| EditOrigin::Earlier);
+                }
+            }
+            start = end + 1;
+        }
+    }
+
+    /// Returns true for other users' content that is more than a part of a word.
+    fn ends_passage(&self, pieces: &[TraceSegment], at: usize) -> bool {
+        let piece = &pieces[at];
+        let is_word_part = piece.text().is_some_and(|text| !text.contains(char::is_whitespace));
+        if piece.removed.is_some() || piece.added == self.them || is_word_part {
+            return false;
+        }
+        // A replacement can land between the text that the author deleted and the text that they wrote.
+        let neighbors = at.checked_sub(1).map(|before| &pieces[before]).zip(pieces.get(at + 1));
+        !neighbors.is_some_and(|(before, after)| {
+            [(before, after), (after, before)].into_iter().any(|(old, own)| {
+                self.is_restored(old) && self.is_overwritten(own) && self.is_written_after(piece, old)
+            })
+        })
+    }
+
+    /// Returns true if the author deleted content here, and another user has since replaced or removed it.
+    fn is_rewritten(&self, passage: &[TraceSegment]) -> bool {
+        let deleted = passage.iter().filter(|piece| self.is_restored(piece) && has_words(piece));
+        let Some(old) = deleted.max_by_key(|piece| piece.id.clock) else { return false };
+        let length = |is_wanted: &dyn Fn(&TraceSegment) -> bool| -> u32 {
+            passage.iter().filter(|piece| has_words(piece) && is_wanted(piece)).map(|piece| piece.len).sum()
+        };
+        let restored = length(&|piece| self.is_restored(piece));
+        let remaining = length(&|piece| piece.added == self.them && piece.removed.is_none());
+        let overwritten = length(&|piece| self.is_overwritten(piece));
+        let typed = length(&|piece| self.is_written_after(piece, old));
+        if overwritten > remaining && typed >= restored.div_ceil(SHORTENING_MAX) {
+            return true;
+        }
+
+        let is_inline = |piece: &TraceSegment| {
+            piece.as_type().is_none() && piece.text().is_none_or(|text| !text.contains('\n'))
+        };
+        let mut reverted = passage.iter().filter(|piece| self.is_restored(piece) || piece.added == self.them);
+        if restored + remaining > PHRASE_UNITS_MAX || !reverted.all(is_inline) {
+            return false;
+        }
+        let surroundings_removed =
+            length(&|piece| piece.added != self.them && !piece.is_live_or_deleted_by(self.them));
+        overwritten > 0 && (typed > 0 || remaining == 0 && surroundings_removed > 0)
+            || self.would_join_words(passage, old)
+    }
+
+    /// Returns true if restored text would form one word with text that was typed later.
+    fn would_join_words(&self, passage: &[TraceSegment], old: &TraceSegment) -> bool {
+        let visible = Vec::from_iter(passage.iter().filter(|piece| self.survives_revert(piece)));
+        visible.windows(2).any(|pair| {
+            let are_joined = pair[0].text().is_some_and(|text| text.ends_with(char::is_alphanumeric))
+                && pair[1].text().is_some_and(|text| text.starts_with(char::is_alphanumeric));
+            are_joined
+                && pair.iter().any(|piece| self.is_restored(piece))
+                && pair.iter().any(|piece| self.is_written_after(piece, old))
+        })
+    }
+
+    /// Returns true for other users' content that the author has deleted.
+    fn is_restored(&self, piece: &TraceSegment) -> bool {
+        piece.added != self.them && piece.removed == Some(self.them)
+    }
+
+    /// Returns true for the author's content that another user has deleted.
+    fn is_overwritten(&self, piece: &TraceSegment) -> bool {
+        piece.added == self.them && !piece.is_live_or_deleted_by(self.them)
+    }
+
+    /// Returns true for another user's content, unless it was written before `old` or together with it.
+    fn is_written_after(&self, piece: &TraceSegment, old: &TraceSegment) -> bool {
+        let is_as_old = piece.added == old.added
+            && piece.id.client == old.id.client
+            && piece.id.clock <= old.id.clock + old.len;
+        piece.removed.is_none() && ![self.them, EditOrigin::Earlier].contains(&piece.added) && !is_as_old
     }
 
     /// Reverts the value of a key, and returns the value if it is retained. If the author created a shared
@@ -132,4 +207,9 @@ impl<'a> Reverter<'_, '_, 'a> {
         piece.is_live_or_deleted_by(self.them)
             && (piece.added != self.them || piece.as_type().is_some_and(holds_others))
     }
+}
+
+/// Returns true for letters and digits, and for a shared type such as a paragraph.
+fn has_words(piece: &TraceSegment) -> bool {
+    piece.as_type().is_some() || piece.text().is_some_and(|text| text.contains(char::is_alphanumeric))
 }

@@ -28,6 +28,13 @@ impl TrackedDocument {
         update.iter().for_each(|update| self.1.add(update, author, author));
     }
 
+    /// Reverts the guest's edits, and returns the text.
+    fn reverted(mut self) -> String {
+        let update = self.with_trace(|trace| revert_update(trace, GUEST, FIRST));
+        self.0.apply(&[&update]);
+        self.0.visible().to_string()
+    }
+
     fn with_trace<T>(&self, look: impl FnOnce(&Trace<'_, '_>) -> T) -> T {
         Trace::read(&self.0.document().snapshot().unwrap(), &self.1, look).unwrap()
     }
@@ -93,6 +100,61 @@ fn revert_keeps_a_word_that_another_user_has_rewritten() {
         let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST));
         past.0.apply(&[&update]);
         assert_eq!(past.0.visible().to_string(), format!("is {expected} old euros"));
+    }
+}
+
+#[test]
+fn revert_never_restores_text_that_another_user_has_replaced() {
+    // The position, the number of deleted characters, and the new text.
+    type Splice = (usize, usize, &'static str);
+    let author_edits: [Splice; 4] = [(4, 3, "175"), (5, 2, "75"), (4, 9, "175 euros"), (4, 9, "175 Euros")];
+    let user_edits: [(Splice, &str); 5] = [
+        ((4, 9, "250 dollars"), "Pay 250 dollars today."),
+        ((4, 9, "nothing at all"), "Pay nothing at all today."),
+        ((0, 13, "Send 250 dollars"), "Send 250 dollars today."),
+        ((0, 20, ""), ""),
+        ((20, 0, " Thanks."), "Pay 100 euros today. Thanks."),
+    ];
+    for (at, deleted, written) in author_edits {
+        for ((user_at, user_deleted, typed), expected) in user_edits {
+            for inserts_first in [false, true] {
+                let mut past = TrackedDocument::new();
+                past.splice(EditOrigin::Earlier, 0, 0, "Pay 100 euros today.");
+                past.splice(GUEST, at, deleted, written);
+                if inserts_first {
+                    past.splice(EditOrigin::By(0), user_at, 0, typed);
+                    past.splice(EditOrigin::By(0), user_at + typed.len(), user_deleted, "");
+                } else {
+                    past.splice(EditOrigin::By(0), user_at, user_deleted, typed);
+                }
+                assert_eq!(past.reverted(), expected, "{written}, inserts first: {inserts_first}");
+            }
+        }
+    }
+}
+
+#[test]
+fn revert_forms_no_word_that_nobody_wrote() {
+    for (written, at, typed, expected) in [("", 4, "250", "Pay 250 euros"), ("175", 7, "0", "Pay 1750 euros")]
+    {
+        let mut past = TrackedDocument::new();
+        past.splice(EditOrigin::Earlier, 0, 0, "Pay 100 euros");
+        past.splice(GUEST, 4, 3, written);
+        past.splice(EditOrigin::By(0), at, 0, typed);
+        assert_eq!(past.reverted(), expected);
+    }
+}
+
+#[test]
+fn long_passage_is_restored_unless_another_user_has_rewritten_it() {
+    let original = "A year of work.\n".repeat(40);
+    for (typed, is_restored) in [("Who did this?".to_owned(), true), ("A better text.\n".repeat(30), false)] {
+        let mut past = TrackedDocument::new();
+        past.splice(EditOrigin::Earlier, 0, 0, &original);
+        past.splice(GUEST, 0, original.len(), "spam");
+        past.splice(EditOrigin::By(0), 0, 4, &typed);
+        let text = past.reverted();
+        assert_eq!((text.contains(&original), text.contains(&typed)), (is_restored, true));
     }
 }
 

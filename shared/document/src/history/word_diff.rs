@@ -33,7 +33,9 @@ pub fn diff_runs(trace: &Trace<'_, '_>, unknown: usize) -> Vec<DiffRun> {
 /// recursion depth.
 fn collect<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, unknown: usize, runs: &mut Vec<DiffRun>) -> bool {
     let mut has_letters = false;
-    for piece in trace.segments(parent, None) {
+    // Texts can also be the values of a map.
+    let lists = [None].into_iter().chain(trace.keys(parent).map(Some));
+    for piece in lists.flat_map(|key| trace.segments(parent, key)) {
         let (change, origin) = match (piece.added, piece.removed) {
             (EditOrigin::Earlier, None) => (DiffKind::Kept, None),
             (added, None) => (DiffKind::Added, Some(added)),

@@ -64,7 +64,7 @@ fn container(block: RichTextNode, under: &[RichTextNode]) -> RichTextNode {
 }
 
 /// Converts a node from Tiptap's node names to BlockNote's.
-fn convert_node(node: &RichTextNode) -> RichTextNode {
+pub(super) fn convert_node(node: &RichTextNode) -> RichTextNode {
     match node.kind.as_str() {
         "text" => node.clone(),
         "horizontalRule" => RichTextNode::new("divider", Vec::new()),

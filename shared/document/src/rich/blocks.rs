@@ -3,10 +3,11 @@
 use std::ops::Range;
 
 use super::encode::{self, NewChild};
+use super::losses::LossCheck;
 use super::view::{RichTextView, is_code, is_inline};
 use super::{
-    Dialect, RichTextError, RichTextNode, Root, RootChoice, blocknote, has_text, lexical, prosemirror,
-    schema, with_roots,
+    Dialect, RichFormat, RichTextError, RichTextNode, Root, RootChoice, blocknote, has_text, lexical,
+    prosemirror, rewrite, schema, with_roots,
 };
 use crate::history::writer::UpdateWriter;
 use crate::text::contents::plain_text;
@@ -19,7 +20,7 @@ use crate::{Document, META};
 pub enum Placement {
     /// After the last block.
     End,
-    /// In place of all blocks.
+    /// In place of all blocks. If only words differ, only they are replaced.
     All,
     /// After the block that contains this text.
     After(Range<usize>),
@@ -34,6 +35,7 @@ struct BlockWriter<'t, 'a> {
     is_blank: bool,
     /// True if no old block remains, so that new blocks can keep their ids.
     is_all: bool,
+    losses: LossCheck,
     first: Id,
     out: UpdateWriter,
 }
@@ -44,6 +46,7 @@ pub(crate) fn write_update(
     choice: &RootChoice,
     placement: Placement,
     content: &RichTextNode,
+    format: RichFormat,
 ) -> Result<Vec<u8>, RichTextError> {
     with_roots(document, |tree, mut roots, lists| {
         let is_other_content = roots.is_empty() && has_text(lists, tree);
@@ -59,14 +62,25 @@ pub(crate) fn write_update(
         }
         let root = choose_root(tree, roots, choice, is_other_content)?;
         let old = root.read(&super::mark_budget(tree))?;
+        if placement == Placement::All
+            && let Some(update) =
+                rewrite::replace_words(document.next_id(), tree, &root, &old, content, format)
+        {
+            return Ok(update);
+        }
         schema::check(root.dialect, &old, content)?;
         let is_blank = old
             .descendants()
             .all(|it| ["doc", "blockGroup", "blockContainer", "paragraph"].contains(&&*it.kind));
         let blocks = if content.kind == "doc" { content.children() } else { std::slice::from_ref(content) };
         let (first, is_all) = (document.next_id(), placement == Placement::All);
+        let losses = LossCheck { dialect: root.dialect, format };
+        // Writing nothing is an explicit request to delete everything.
+        if is_all && !blocks.is_empty() {
+            losses.check_children(&root.shared)?;
+        }
         let out = UpdateWriter::new(first);
-        let mut writer = BlockWriter { tree, root: &root, is_blank, is_all, first, out };
+        let mut writer = BlockWriter { tree, root: &root, is_blank, is_all, losses, first, out };
         match ends.map(|(view, ends)| (view, ends.map(|id| path_to(&root.shared, id)))) {
             None => writer.write_top_level(blocks, is_all),
             Some((view, [Some(path), Some(other)])) if path.len() > 1 && path[0].id == other[0].id => {
@@ -74,7 +88,7 @@ pub(crate) fn write_update(
                 // Unchanged words keep their formatting, authors and comments, if that is possible.
                 if let Some((text, range)) =
                     bare_text(blocks).filter(|_| replaces).zip(view.block_range(path[0]))
-                    && let Ok(update) = view.replace_update(first, &[range], &text)
+                    && let Ok(update) = view.replace_update(first, &[(&[range], &text)])
                 {
                     return Ok(update);
                 }
@@ -148,6 +162,7 @@ impl<'a> BlockWriter<'_, 'a> {
             && (!is_code(path[0]) || bare_text(blocks).is_some())
             && matches!(blocks, [one] if one.kind == "paragraph" && one.attrs.is_none())
         {
+            self.losses.check_children(path[0])?;
             let line =
                 if dialect == Dialect::Lexical { lexical::write(blocks) } else { prosemirror::write(blocks) };
             self.fill(path[0], &children(line), true);
@@ -174,6 +189,9 @@ impl<'a> BlockWriter<'_, 'a> {
             let reason =
                 "This would also replace the blocks around or below the text. Send a single paragraph.";
             return Err(RichTextError::invalid(reason));
+        }
+        if replaces && !types.is_empty() {
+            self.losses.check(path[at])?;
         }
         while replaces && types.is_empty() && path[at + 1].children.len() == 1 {
             if at == top {
@@ -217,7 +235,7 @@ impl<'a> BlockWriter<'_, 'a> {
 }
 
 /// Returns the blocks that contain a type, from the innermost one to `node`.
-fn path_to<'t, 'a>(node: &'t TypeNode<'a>, id: Id) -> Option<Vec<&'t TypeNode<'a>>> {
+pub(super) fn path_to<'t, 'a>(node: &'t TypeNode<'a>, id: Id) -> Option<Vec<&'t TypeNode<'a>>> {
     let mut path =
         if node.id == Some(id) { Vec::new() } else { node.child_types().find_map(|it| path_to(it, id))? };
     path.extend((!path.is_empty() || !is_inline(node)).then_some(node));

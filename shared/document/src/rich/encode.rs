@@ -4,9 +4,10 @@
 //! changes and formats keep their order.
 
 use serde_json::Value;
-use shared::protocol::lib0::{write_byte_string, write_number};
+use shared::protocol::lib0::write_byte_string;
 
 use crate::history::writer::{ListPosition, UpdateWriter};
+use crate::text::contents::json::write_value;
 use crate::update::content::{FORMAT, STRING, TYPE, VALUES, XML_ELEMENT};
 use crate::update::parser::{Id, Parent};
 
@@ -47,37 +48,5 @@ pub(super) fn insert(
             writer.write_item((VALUES, &values), 1, ListPosition { parent, key: Some(key), between });
         }
         insert(writer, parent, between, children);
-    }
-}
-
-/// Writes a value in lib0's `any` encoding.
-fn write_value(out: &mut Vec<u8>, value: &Value) {
-    match value {
-        Value::Null => out.push(126),
-        Value::Bool(is_true) => out.push(if *is_true { 120 } else { 121 }),
-        Value::Number(number) => match number.as_u64() {
-            Some(small @ 0..64) => out.extend([125, small as u8]),
-            _ => {
-                out.push(123);
-                out.extend(number.as_f64().unwrap_or_default().to_be_bytes());
-            }
-        },
-        Value::String(string) => {
-            out.push(119);
-            write_byte_string(out, string.as_bytes());
-        }
-        Value::Array(values) => {
-            out.push(117);
-            write_number(out, values.len() as u64);
-            values.iter().for_each(|value| write_value(out, value));
-        }
-        Value::Object(members) => {
-            out.push(118);
-            write_number(out, members.len() as u64);
-            for (key, value) in members {
-                write_byte_string(out, key.as_bytes());
-                write_value(out, value);
-            }
-        }
     }
 }

@@ -5,7 +5,8 @@
 //!
 //! let target = rich::RootChoice { root: None, editor: Some(rich::Dialect::Tiptap) };
 //! let mut text = TextDocument::new(1)?;
-//! text.write_rich(&target, rich::Placement::End, &rich::RichTextNode::from_markdown("## a < b")?)?;
+//! let heading = rich::RichTextNode::from_markdown("## a < b")?;
+//! text.write_rich(&target, rich::Placement::End, &heading, rich::RichFormat::Markdown)?;
 //! let doc = rich::read(text.document(), None)?.ok_or("no rich text")?;
 //! assert_eq!(doc.to_html(), "<h2>a &lt; b</h2>");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -28,26 +29,36 @@
 //! - `prosemirror`, `blocknote`, `lexical`: per-dialect conversion between shared types and nodes.
 //! - `schema`: the nodes each dialect accepts. `encode`: encodes new shared types as a Yjs update.
 //! - `parse`: reads HTML and Markdown. `blocks`: inserts and replaces blocks. `view`: edits text in place.
+//! - `rewrite`: applies a whole document as changed words. `losses`: what each format cannot represent.
+//! - `rows`: inserts table rows. `formatted_text`: edits a Y.Text with formats and embeds, as in Quill.
 //! - `outline`: a sanitized, dialect-neutral model, rendered by `html` and `markdown`.
 
 mod blocknote;
 mod blocks;
 mod encode;
 mod error;
+mod formatted_text;
 mod html;
 mod lexical;
+mod losses;
 mod markdown;
 mod node;
 mod outline;
 mod parse;
 mod prosemirror;
+mod rewrite;
+mod rows;
 mod schema;
 mod view;
 
 pub use blocks::Placement;
 pub(crate) use blocks::write_update;
 pub use error::RichTextError;
+pub(crate) use formatted_text::formatted_text_update;
+pub use losses::RichFormat;
 pub use node::RichTextNode;
+pub use rows::RowPlacement;
+pub(crate) use rows::insert_row_update;
 use serde::{Deserialize, Serialize};
 use shared::protocol::StateVector;
 use utoipa::ToSchema;
@@ -232,5 +243,7 @@ impl Dialect {
     }
 }
 
+#[cfg(test)]
+mod preservation_tests;
 #[cfg(test)]
 mod tests;

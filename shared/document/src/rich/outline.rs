@@ -192,8 +192,7 @@ fn flatten_to_runs(nodes: &[RichTextNode]) -> Vec<InlineRun<'_>> {
             "paragraph" | "heading" if !out.is_empty() => out.push(plain(Inline::Break)),
             "image" => {
                 let alt = attr(&["alt", "name"]).unwrap_or_default();
-                let is_embedded = |src: &str| SAFE_IMAGE_TYPES.iter().any(|start| src.starts_with(start));
-                match attr(&["src", "url"]).filter(|src| is_embedded(src) || is_safe_url(src)) {
+                match attr(&["src", "url"]).filter(|src| is_safe_image_url(src)) {
                     Some(src) => out.push(plain(Inline::Image { src, alt })),
                     None => push_text(alt, &[], &mut out),
                 }
@@ -257,6 +256,11 @@ pub(super) fn is_safe_url(address: &str) -> bool {
     let head = address.split(['/', '?', '#']).next().unwrap_or_default();
     head.split_once(':')
         .is_none_or(|(scheme, _)| SAFE_SCHEMES.iter().any(|safe| safe.eq_ignore_ascii_case(scheme)))
+}
+
+/// Returns true if an image's URL is safe, or embeds an image that cannot run scripts.
+pub(super) fn is_safe_image_url(address: &str) -> bool {
+    is_safe_url(address) || SAFE_IMAGE_TYPES.iter().any(|start| address.starts_with(start))
 }
 
 /// Returns the number of `open` styles, counting from the outermost, that can stay open for a run that has

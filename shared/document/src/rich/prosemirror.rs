@@ -65,7 +65,7 @@ fn read_text(text: &tree::TypeNode<'_>, budget: &ByteBudget, nodes: &mut Vec<Ric
 }
 
 /// Returns a mark's type. Marks that can overlap are stored as `comment--` plus an 8-character hash.
-fn strip_hash(name: &str) -> &str {
+pub(super) fn strip_hash(name: &str) -> &str {
     let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
     match name.rsplit_once("--") {
         Some((kind, hash)) if hash.len() == 8 && hash.bytes().all(is_base64) => kind,

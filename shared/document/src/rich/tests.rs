@@ -11,12 +11,12 @@ use crate::text::anchor::AnchorSide;
 use crate::update::parser::Id;
 use crate::{ApplyOutcome, TextDocument, text};
 
-const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
-const BLOCKNOTE: &str = include_str!("../../fixtures/rich/blocknote.json");
-const LEXICAL: &str = include_str!("../../fixtures/rich/lexical.json");
+pub(super) const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
+pub(super) const BLOCKNOTE: &str = include_str!("../../fixtures/rich/blocknote.json");
+pub(super) const LEXICAL: &str = include_str!("../../fixtures/rich/lexical.json");
 const LEXICAL_LINES: &str = include_str!("../../fixtures/rich/lexical-lines.json");
 
-fn load(fixture: &str) -> (TextDocument, Value) {
+pub(super) fn load(fixture: &str) -> (TextDocument, Value) {
     let fixture: Value = serde_json::from_str(fixture).unwrap();
     let hex = fixture["hex"].as_str().unwrap();
     let bytes: Vec<u8> =
@@ -24,7 +24,7 @@ fn load(fixture: &str) -> (TextDocument, Value) {
     (TextDocument::load(7, &bytes).unwrap(), fixture)
 }
 
-fn doc(text: &TextDocument) -> RichTextNode {
+pub(super) fn doc(text: &TextDocument) -> RichTextNode {
     read(text.document(), None).unwrap().unwrap()
 }
 
@@ -71,7 +71,7 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
 }
 
 /// Returns a document whose root contains the given shared types.
-fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
+pub(super) fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
     let mut writer = UpdateWriter::new(Id { client: 1, clock: 0 });
     encode::insert(&mut writer, Parent::Root(root), (None, None), children);
     TextDocument::load(7, &writer.finish()).unwrap()
@@ -80,20 +80,26 @@ fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
 impl TextDocument {
     fn append_rich(&mut self, content: &RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
         let editor = RichTextView::read(self.document())?.is_none().then_some(Dialect::Tiptap);
-        self.write_rich(&RootChoice { root: None, editor }, Placement::End, content)
+        self.write_rich(&RootChoice { root: None, editor }, Placement::End, content, RichFormat::Json)
     }
 }
 
-fn seeded(markdown: &str) -> [TextDocument; 3] {
+pub(super) fn seeded(markdown: &str) -> [TextDocument; 3] {
     [Dialect::Tiptap, Dialect::BlockNote, Dialect::Lexical].map(|editor| {
         let (mut text, target) =
             (TextDocument::new(7).unwrap(), RootChoice { root: None, editor: Some(editor) });
-        text.write_rich(&target, Placement::All, &RichTextNode::from_markdown(markdown).unwrap()).unwrap();
+        text.write_rich(
+            &target,
+            Placement::All,
+            &RichTextNode::from_markdown(markdown).unwrap(),
+            RichFormat::Markdown,
+        )
+        .unwrap();
         text
     })
 }
 
-fn search(text: &TextDocument, wanted: &str) -> (RichTextView, std::ops::Range<usize>) {
+pub(super) fn search(text: &TextDocument, wanted: &str) -> (RichTextView, std::ops::Range<usize>) {
     let view = RichTextView::read(text.document()).unwrap().unwrap();
     let start = view.text().byte_to_scalar(view.text().to_string().find(wanted).unwrap());
     (view, start..start + wanted.chars().count())
@@ -172,7 +178,7 @@ fn empty_document_needs_an_editor() {
     text.set_meta("title", "Plan").unwrap();
     assert_eq!(read(text.document(), None), Ok(None));
     assert_eq!(text.append_rich(&node(json!({ "type": "doc" }))), Ok(None));
-    assert!(text.write_rich(&RootChoice::default(), Placement::End, &content).is_err());
+    assert!(text.write_rich(&RootChoice::default(), Placement::End, &content, RichFormat::Json).is_err());
     assert_eq!(append("empty", &mut text, &content), content);
     assert!(text::contents(text.document()).unwrap().unwrap().types().contains_key("default"));
 }
@@ -381,10 +387,14 @@ fn long_link_spanning_many_text_runs_does_not_inflate_output() {
 #[test]
 fn exported_html_and_markdown_can_be_written_back() {
     for fixture in [TIPTAP, BLOCKNOTE, LEXICAL] {
-        let mut text = load(fixture).0;
-        let (html, markdown) = (doc(&text).to_html(), doc(&text).to_markdown());
+        let original = load(fixture).0;
+        let html = doc(&original).to_html();
+        let markdown = doc(&original).to_markdown();
         for content in [RichTextNode::from_html(&html), RichTextNode::from_markdown(&markdown)] {
-            text.write_rich(&RootChoice::default(), Placement::All, &content.unwrap()).unwrap();
+            let mut text = load(fixture).0;
+            let target = RootChoice::default();
+            text.write_rich(&target, Placement::End, &node(paragraph("extra")), RichFormat::Json).unwrap();
+            text.write_rich(&target, Placement::All, &content.unwrap(), RichFormat::Json).unwrap();
             assert_eq!(doc(&text).to_markdown(), markdown.replace('\t', " ").replace("&#9;", " "));
         }
     }
@@ -432,7 +442,7 @@ fn blocks_are_replaced_without_touching_their_neighbors() {
         for mut text in seeded("## Plan\n\n- one\n  - sub\n- two\n") {
             let (placement, content) =
                 (placement(search(&text, find).1), RichTextNode::from_markdown(markdown).unwrap());
-            let result = text.write_rich(&RootChoice::default(), placement, &content);
+            let result = text.write_rich(&RootChoice::default(), placement, &content, RichFormat::Markdown);
             assert_eq!(result.map_or("rejected".into(), |_| doc(&text).to_markdown()), expected);
         }
     }
@@ -449,12 +459,12 @@ fn plain_paragraph_keeps_the_formatting_of_unchanged_words() {
     for mut text in seeded("a **b** c\n\n```py\nx=1\ny=2\n```\n") {
         for (find, with) in [("c", "a b d"), ("x", "x=3")] {
             let (placement, content) = (Placement::Instead(search(&text, find).1), node(paragraph(with)));
-            text.write_rich(&RootChoice::default(), placement, &content).unwrap();
+            text.write_rich(&RootChoice::default(), placement, &content, RichFormat::Json).unwrap();
         }
         let before = doc(&text);
-        text.write_rich(&RootChoice::default(), Placement::All, &before).unwrap();
+        text.write_rich(&RootChoice::default(), Placement::All, &before, RichFormat::Json).unwrap();
         let other = RootChoice { root: Some("z".into()), editor: Some(Dialect::Tiptap) };
-        text.write_rich(&other, Placement::End, &node(paragraph("z"))).unwrap();
+        text.write_rich(&other, Placement::End, &node(paragraph("z")), RichFormat::Json).unwrap();
         assert_eq!(doc(&text), before, "JSON should round-trip, including block ids");
         assert_eq!(
             read_all(text.document()).unwrap().unwrap().to_markdown(),

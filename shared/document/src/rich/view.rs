@@ -19,7 +19,7 @@ use crate::update::content::{MAP, STRING, TYPE, XML_TEXT};
 use crate::update::parser::{Id, Parent, Update};
 
 /// Maximum length in bytes of a text and its replacement. Comparing them can take quadratic time.
-const REPLACED_BYTES_MAX: usize = 20_000;
+pub(super) const REPLACED_BYTES_MAX: usize = 20_000;
 
 /// The text of all rich text roots, with a line for each block. Positions are in Unicode scalars.
 pub struct RichTextView {
@@ -85,24 +85,39 @@ impl RichTextView {
         Some(self.text.utf16_to_scalar((run.units.start + offset).min(run.units.end)))
     }
 
-    /// Returns the update that replaces disjoint, sorted ranges of equal text. Only the words that differ are
-    /// rewritten, and each takes the formatting of the word that it replaces or follows.
+    /// Returns the update that makes replacements, each for a list of ranges of equal text. Only the words
+    /// that differ are rewritten, and each takes the formatting of the word that it replaces or follows.
     pub(crate) fn replace_update(
         &self,
         first: Id,
+        replacements: &[(&[Range<usize>], &str)],
+    ) -> Result<Vec<u8>, RichTextError> {
+        let mut out = UpdateWriter::new(first);
+        let mut lengths: Vec<_> = self.nodes.iter().map(|node| node.units.len()).collect();
+        for (ranges, with) in replacements {
+            self.replace_matches(&mut out, &mut lengths, ranges, with)?;
+        }
+        self.remove_empty_nodes(&mut out, &lengths);
+        Ok(out.finish())
+    }
+
+    fn replace_matches(
+        &self,
+        out: &mut UpdateWriter,
+        lengths: &mut [usize],
         ranges: &[Range<usize>],
         with: &str,
-    ) -> Result<Vec<u8>, RichTextError> {
+    ) -> Result<(), RichTextError> {
         let old = self.text.slice(ranges.first().cloned().unwrap_or_default());
         if old.len().max(with.len()) > REPLACED_BYTES_MAX {
             return Err(RichTextError::invalid(
                 "The text is too long. Use `replace_block` or `append_rich`.",
             ));
         }
-        let (old, new, mut out) = (words(&old), words(with), UpdateWriter::new(first));
+        let old = words(&old);
+        let new = words(with);
         let mut offsets = vec![0];
         old.iter().for_each(|word| offsets.push(offsets[offsets.len() - 1] + word.encode_utf16().count()));
-        let mut lengths: Vec<_> = self.nodes.iter().map(|node| node.units.len()).collect();
         let steps = capture_diff_slices(Algorithm::Myers, &old, &new);
         for start in ranges.iter().map(|range| self.text.scalar_to_utf16(range.start)) {
             let style = |word: usize| {
@@ -123,12 +138,11 @@ impl RichTextView {
                 }
                 let units = start + offsets[step.old_range().start]..start + offsets[step.old_range().end];
                 let reason = "Line breaks and tabs in rich text cannot be added or removed like this. Use `replace_block`.";
-                self.splice(&mut out, &mut lengths, start, units, &new[step.new_range()].concat())
+                self.splice(out, lengths, start, units, &new[step.new_range()].concat())
                     .ok_or(RichTextError::invalid(reason))?;
             }
         }
-        self.remove_empty_nodes(&mut out, &lengths);
-        Ok(out.finish())
+        Ok(())
     }
 
     /// Replaces code units within a match that begins at `start`. Updates the `lengths` of the text nodes.

@@ -3,6 +3,9 @@
 
 use super::visible::VisibleText;
 
+/// Number of bytes that [`common_affixes`] compares at once.
+const CHUNK_BYTES: usize = if cfg!(test) { 3 } else { 256 };
+
 /// One text operation. Serializes as a Quill delta op, such as `{"retain": 5}`.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -30,8 +33,20 @@ pub fn diff(old: &VisibleText, new: &str) -> Vec<Delta> {
 
 /// Returns the lengths in bytes of the common prefix and suffix, which never overlap or split a character.
 pub fn common_affixes(one: &str, other: &str) -> (usize, usize) {
-    let head = one.floor_char_boundary(one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count());
-    let (one, other) = (&one[head..], &other[head..]);
-    let tail = one.bytes().rev().zip(other.bytes().rev()).take_while(|(a, b)| a == b).count();
+    let chunks = one.as_bytes().chunks_exact(CHUNK_BYTES).zip(other.as_bytes().chunks_exact(CHUNK_BYTES));
+    let skipped = count_equal(chunks) * CHUNK_BYTES;
+    let head = one.floor_char_boundary(skipped + count_equal(one.bytes().zip(other.bytes()).skip(skipped)));
+
+    let one = &one[head..];
+    let other = &other.as_bytes()[head..];
+    let chunks = one.as_bytes().rchunks_exact(CHUNK_BYTES).zip(other.rchunks_exact(CHUNK_BYTES));
+    let skipped = count_equal(chunks) * CHUNK_BYTES;
+    let rest = one.as_bytes().iter().rev().skip(skipped).zip(other.iter().rev().skip(skipped));
+    let tail = skipped + count_equal(rest);
     (head, one.len() - one.ceil_char_boundary(one.len() - tail))
+}
+
+/// Returns the number of pairs before the first one that differs.
+fn count_equal<T: PartialEq>(pairs: impl Iterator<Item = (T, T)>) -> usize {
+    pairs.take_while(|(one, other)| one == other).count()
 }

@@ -11,6 +11,7 @@ use super::delta::Delta;
 use super::observer::{self, Changes};
 use super::visible::VisibleText;
 use super::{CONTENT, normalize_newlines};
+use crate::data::{self, PatchError};
 use crate::guard::{ApplyOutcome, Document, EnginePanic};
 use crate::rich::{self, RichTextError};
 use crate::undo::{AMENDMENT, Direction, Undo};
@@ -86,6 +87,27 @@ impl TextDocument {
     /// Returns the visible text. Clones are cheap and unaffected by later edits.
     pub fn visible(&self) -> &VisibleText {
         &self.visible
+    }
+
+    /// Returns the text that API clients read. It is the visible text, without the placeholders for embeds.
+    pub fn text_without_embeds(&self) -> VisibleText {
+        if self.document.non_text_block_count() == 0 {
+            return self.visible.clone();
+        }
+        // A broken document rejects every edit, whatever its positions.
+        super::content_text(&self.document)
+            .map_or_else(|_| self.visible.clone(), |text| VisibleText::new(&text))
+    }
+
+    /// Converts a range of the visible text to a range of [`Self::text_without_embeds`].
+    pub fn range_without_embeds(&self, range: &Range<usize>) -> Range<usize> {
+        if self.document.non_text_block_count() == 0 {
+            return range.clone();
+        }
+        let embeds = self.document.read(|txn| observer::embed_positions(&self.content, txn));
+        let embeds = embeds.unwrap_or_default();
+        let convert = |at: usize| at - embeds.partition_point(|embed| *embed < at);
+        convert(range.start)..convert(range.end)
     }
 
     /// Returns the document's text if another application stores it outside `content`, for example as rich
@@ -173,19 +195,35 @@ impl TextDocument {
     }
 
     /// Writes a `doc` node or a single block to [rich text](crate::rich), in its editor's dialect. Returns
-    /// the update to publish, if anything changed. The edit is not undoable.
+    /// the update to publish, if anything changed. The edit is not undoable. `format` is the format that
+    /// `content` was parsed from.
     ///
     /// # Errors
     ///
-    /// Returns [`RichTextError`] if the document is plain text or its editor could not load the content. The
-    /// document is left unchanged unless it [is broken](Document::is_broken).
+    /// Returns [`RichTextError`] if the document is plain text, its editor could not load the content, or
+    /// the write would discard something that `format` cannot represent. The document is left unchanged
+    /// unless it [is broken](Document::is_broken).
     pub fn write_rich(
         &mut self,
         root: &rich::RootChoice,
         placement: rich::Placement,
         content: &rich::RichTextNode,
+        format: rich::RichFormat,
     ) -> Result<Option<Vec<u8>>, RichTextError> {
-        self.accept_rich(rich::write_update(&self.document, root, placement, content)?)
+        self.accept_rich(rich::write_update(&self.document, root, placement, content, format)?)
+    }
+
+    /// Inserts a row into a rich text table. Each cell is inline Markdown.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the placement is not in a table, or the cells do not fit it. See also [`Self::write_rich`].
+    pub fn insert_table_row(
+        &mut self,
+        placement: &rich::RowPlacement,
+        cells: &[String],
+    ) -> Result<Option<Vec<u8>>, RichTextError> {
+        self.accept_rich(rich::insert_row_update(&self.document, placement, cells)?)
     }
 
     /// Replaces the matches of a search in a current view of the rich text, and keeps their formatting.
@@ -199,7 +237,35 @@ impl TextDocument {
         matches: &[Range<usize>],
         with: &str,
     ) -> Result<Option<Vec<u8>>, RichTextError> {
-        self.accept_rich(view.replace_update(self.document.next_id(), matches, &normalize_newlines(with))?)
+        let with = normalize_newlines(with);
+        self.accept_rich(view.replace_update(self.document.next_id(), &[(matches, &with)])?)
+    }
+
+    /// Replaces sorted, disjoint ranges of [`Self::text_without_embeds`] in one update, for a client that
+    /// only sees plain text. Embeds are never deleted, and new text takes the formatting of the text that it
+    /// replaces. Line endings must be LF.
+    ///
+    /// # Errors
+    ///
+    /// Fails if words or lines would move and lose their formatting. See also [`Self::write_rich`].
+    pub fn replace_text(
+        &mut self,
+        splices: &[(Range<usize>, &str)],
+    ) -> Result<Option<Vec<u8>>, RichTextError> {
+        if self.document.non_text_block_count() == 0 {
+            return Ok(self.splice_all(splices.iter().rev().cloned())?);
+        }
+        self.accept_rich(rich::formatted_text_update(&self.document, splices)?)
+    }
+
+    /// Applies a JSON Patch to the document's [maps and arrays](crate::data). Returns the update to publish,
+    /// if anything changed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if any operation does. The document is then unchanged, unless it is broken.
+    pub fn patch(&mut self, patch: &[serde_json::Value]) -> Result<Option<Vec<u8>>, PatchError> {
+        Ok(self.accept_rich(data::patch_update(&self.document, patch)?)?)
     }
 
     fn accept_rich(&mut self, update: Vec<u8>) -> Result<Option<Vec<u8>>, RichTextError> {

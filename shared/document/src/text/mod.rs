@@ -60,13 +60,18 @@ pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
     document.read(|txn| txn.get_text(CONTENT).map(|text| text.get_string(txn)).unwrap_or_default())
 }
 
-/// Returns a document's contents if they include anything other than the text in `content`.
+/// Returns a document's contents if they include anything other than unformatted text in `content`. Deleted
+/// content makes no difference, so the result is the same after a reload.
 ///
 /// # Errors
 ///
 /// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn contents(document: &Document) -> Result<Option<Contents>, EnginePanic> {
-    if document.non_text_block_count() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
+    if document.non_text_block_count() == 0 {
+        return Ok(None);
+    }
+    let contents = Contents::read(document)?;
+    Ok((!contents.is_only_text()).then_some(contents))
 }
 
 /// Normalizes line endings to LF.

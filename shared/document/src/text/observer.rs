@@ -32,6 +32,21 @@ pub(super) fn visible_text<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> Strin
     content.diff(txn, YChange::identity).into_iter().map(|diff| to_text(diff.insert)).collect()
 }
 
+/// Returns the positions of the embeds in the visible text, in scalars.
+pub(super) fn embed_positions<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> Vec<usize> {
+    let mut positions = Vec::new();
+    let mut at = 0;
+    for diff in content.diff(txn, YChange::identity) {
+        if let Out::Any(Any::String(letters)) = &diff.insert {
+            at += letters.chars().count();
+        } else {
+            positions.push(at);
+            at += 1;
+        }
+    }
+    positions
+}
+
 /// Applies the observed changes to the visible text, and returns them as deltas measured in Unicode scalars.
 ///
 /// If half of a surrogate pair is deleted, or something is inserted between the halves, Yjs shows U+FFFD for

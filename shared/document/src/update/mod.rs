@@ -10,7 +10,9 @@
 //! - [`parser`]: parses an update into blocks and deletions that borrow from the input buffer.
 //! - [`chunks`]: splits a large update into small ones.
 //! - [`entries`]: reads and writes map entries in bulk, bypassing the merge engine.
+//! - [`ready`]: separates what a document can apply now from what has missing dependencies.
 //! - [`redact`]: withholds values from readers.
+//! - [`tail`]: merges a few edits into an encoded text document.
 //! - [`weight`]: an update's memory footprint once applied.
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: encodes content in an opaque form if the merge engine would otherwise alter or misread it.
@@ -19,7 +21,9 @@ pub mod chunks;
 pub(super) mod content;
 pub mod entries;
 pub mod parser;
+pub mod ready;
 pub mod redact;
+pub mod tail;
 pub mod weight;
 pub mod wrap;
 

@@ -126,7 +126,7 @@ impl<'a> Update<'a> {
     /// Returns [`UpdateValidationError`] if the update is malformed or exceeds `bounds`. The variant gives
     /// the cause.
     pub fn parse(bytes: &'a [u8], bounds: UpdateLimits) -> Result<Update<'a>, UpdateValidationError> {
-        Ok(Parser::run(bytes, bounds, Retention::All)?.update)
+        Ok(Parser::run(bytes, bounds, Retention::All, &mut |_| {})?.update)
     }
 
     /// Validates an update of any size like [`Update::parse`], but without storing its blocks. Returns the
@@ -136,8 +136,17 @@ impl<'a> Update<'a> {
     ///
     /// Fails if the update is invalid.
     pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), UpdateValidationError> {
-        let walk = Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Last)?;
+        let walk = Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Last, &mut |_| {})?;
         Ok((walk.weight, walk.update.blocks.iter().map(|last| (last.id.client, last.end())).collect()))
+    }
+
+    /// Validates an update of any size, and passes its blocks to `visit` instead of storing them. Returns the
+    /// deletions.
+    pub(super) fn scan(
+        bytes: &'a [u8],
+        visit: &mut dyn FnMut(&UpdateBlock<'a>),
+    ) -> Result<Vec<DeleteRange>, UpdateValidationError> {
+        Ok(Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Deletions, visit)?.update.deletes)
     }
 
     /// Returns the blocks grouped by client.
@@ -237,6 +246,8 @@ enum Retention {
     All,
     /// Retains only the last block from each client.
     Last,
+    /// Retains only the deletions. The blocks are passed to a visitor.
+    Deletions,
 }
 
 impl<'a> Parser<'a> {
@@ -244,13 +255,14 @@ impl<'a> Parser<'a> {
         bytes: &'a [u8],
         bounds: UpdateLimits,
         keep: Retention,
+        visit: &mut dyn FnMut(&UpdateBlock<'a>),
     ) -> Result<Parser<'a>, UpdateValidationError> {
         if bytes.len() > bounds.bytes {
             return Err(UpdateValidationError::TooLong(bounds.bytes));
         }
         let (reader, weight) = (Lib0Reader::new(bytes), Weight::from_encoded_len(bytes.len()));
         let mut walk = Parser { reader, bounds, values: 0, keep, update: Update::default(), weight };
-        walk.clients()?;
+        walk.clients(visit)?;
         walk.deletions()?;
         match walk.reader.remaining() {
             0 => Ok(walk),
@@ -258,7 +270,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn clients(&mut self) -> Result<(), UpdateValidationError> {
+    fn clients(&mut self, visit: &mut dyn FnMut(&UpdateBlock<'a>)) -> Result<(), UpdateValidationError> {
         let count = self.reader.count(3)?;
         if count > self.bounds.clients {
             return Err(UpdateValidationError::TooManyClients(self.bounds.clients));
@@ -278,7 +290,9 @@ impl<'a> Parser<'a> {
                 let block = self.block(Id { client, clock })?;
                 self.weight.add_block(&block, self.values - values_before - 1, previous);
                 (clock, previous) = (block.end(), Some(block.id));
-                if self.keep == Retention::All || number == blocks {
+                if self.keep == Retention::Deletions {
+                    visit(&block);
+                } else if self.keep == Retention::All || number == blocks {
                     self.update.blocks.push(block);
                 }
             }
@@ -355,7 +369,7 @@ impl<'a> Parser<'a> {
                 }
                 end = end_clock(clock, len)?;
                 self.weight.add_deletion();
-                if self.keep == Retention::All {
+                if self.keep != Retention::Last {
                     self.update.deletes.push(DeleteRange { id: Id { client, clock }, len });
                 }
             }

@@ -209,7 +209,10 @@ impl Execution<'_> {
             }
 
             // Charts
-            Operation::InsertChart { range, more } => steps::insert_chart(&scope, &range, &more)?,
+            Operation::InsertChart { range, more, kind, title } => {
+                let insert = steps::chart_insertion(&scope, &range, &more)?;
+                return self.insert_chart(&insert, kind, title);
+            }
             Operation::ChangeChart { chart, change } => steps::change_chart(&scope, chart, change)?,
             Operation::DeleteChart { chart } => SheetAction::Chart(ChartAction::Delete(chart)),
         };

@@ -4,12 +4,15 @@ use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::data::search::{Replacement, SearchQuery};
-use rustidocs_sheet::{Axis, CellRange, ChartAction, ChartChange, EditError, PasteMode, Position, Selection};
+use rustidocs_sheet::{
+    Axis, CellRange, ChartAction, ChartChange, ChartKind, EditError, PasteMode, Position, Selection,
+};
+use shared::error_code::ErrorCode;
 use shared::limits::{CHART_SERIES_MAX, FITTED_COLS_MAX, FROZEN_LINES_MAX};
 
 use super::{CommandResult, Execution, with_new_sheet};
 use crate::command::ChartUpdate;
-use crate::outcome::{ClipboardContent, CommandNotice, CommandOutcome, CommandRejection};
+use crate::outcome::{ClipboardContent, CommandNotice, CommandOutcome, CommandRejection, reject};
 use crate::reference::{CellRef, ColumnRef, Index, RangeRef, SheetScope};
 use crate::style::CellStyle;
 use crate::tables::Table;
@@ -264,9 +267,32 @@ impl Execution<'_> {
         }
         Ok(with_new_sheet(id, edit))
     }
+
+    /// Performs a [`chart_insertion`], and sets the new chart's type and title.
+    pub(super) fn insert_chart(
+        &mut self,
+        insert: &SheetAction,
+        kind: Option<ChartKind>,
+        title: Option<String>,
+    ) -> CommandResult {
+        if kind.is_some_and(|kind| !kind.plots_data()) {
+            return Err(reject(ErrorCode::Invalid, "this kind of chart does not plot data").at("/kind"));
+        }
+        let before: Vec<String> = self.scope()?.sheet.charts().map(|(id, _)| id.to_owned()).collect();
+        let mut outcome = self.perform(insert)?;
+        let charts = self.scope()?.sheet.charts();
+        outcome.new_chart = charts.map(|(id, _)| id.to_owned()).find(|id| !before.contains(id));
+
+        if let Some(id) = outcome.new_chart.clone().filter(|_| kind.is_some() || title.is_some()) {
+            let change = ChartChange { kind, title, ..ChartChange::default() };
+            let changed = self.perform(&SheetAction::Chart(ChartAction::Change(id, Box::new(change))))?;
+            outcome.edit.extend(changed.edit);
+        }
+        Ok(outcome)
+    }
 }
 
-pub(super) fn insert_chart(
+pub(super) fn chart_insertion(
     scope: &SheetScope<'_>,
     range: &RangeRef,
     more: &[RangeRef],

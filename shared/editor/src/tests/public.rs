@@ -12,7 +12,7 @@ const TASKS: &str = "Task\tDue\tOwner\ntea\t3\tBen\njam\t1\tAna\npie\t2\tAna";
 
 impl Fixture {
     /// Runs a command as the service does for an API client.
-    fn call(&mut self, json: &Value) -> Result<CommandOutcome, CommandRejection> {
+    pub(super) fn call(&mut self, json: &Value) -> Result<CommandOutcome, CommandRejection> {
         let command: Command = serde_json::from_value(json.clone()).unwrap();
         let command = command.resolve_names(self.document.workbook())?;
         let needs_values = command.needs_values_in(self.document.workbook());
@@ -103,6 +103,7 @@ fn sort_finds_a_column_by_its_name() {
     // The header of a list of text cannot be detected, but the name identifies it. SKU is also a column's
     // letters, far outside this table.
     let mut fixture = Fixture::with_rows("SKU\tA\nb\tx\na\ty");
+    assert_eq!(fixture.rejection(&sort("A1", json!("B"))).0, ErrorCode::AmbiguousReference);
     fixture.call(&sort("A1", json!("SKU"))).unwrap();
     assert_eq!(fixture.inputs("A1:A3"), "SKU|a|b");
 

@@ -104,3 +104,18 @@ fn sheet_can_move_between_concurrently_added_sheets() {
         assert_eq!(fixture.tabs()[to.min(2)], "Sheet1");
     }
 }
+
+#[test]
+fn inserted_chart_has_the_requested_kind_and_title() {
+    let mut fixture = Fixture::with_rows("Item\tCost\nRent\t900\nTea\t5");
+    let title = "🍵".repeat(20_000);
+    for (title, kept) in [("Costs", "Costs"), (&title[..], "🍵")] {
+        let insert = json!({"do": "insert_chart", "range": "A1", "kind": "pie", "title": title});
+        let id = fixture.run(insert).unwrap().new_chart.unwrap();
+        let chart = fixture.sheet().chart(&id).unwrap();
+        assert_eq!(chart.kind, rustidocs_sheet::ChartKind::Pie);
+        assert!(chart.title.starts_with(kept));
+    }
+    assert!(fixture.run(json!({"do": "insert_chart", "range": "A1", "kind": "picture"})).is_err());
+    assert_eq!(fixture.sheet().charts().count(), 2);
+}

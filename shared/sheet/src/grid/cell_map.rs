@@ -23,6 +23,9 @@ pub struct CellKey {
 /// Number of rows in a block, one for each bit of [`Block::filled`].
 const ROWS: DimensionKey = u64::BITS;
 
+/// Number of column positions that a [`BlockLocator`] remembers.
+const REMEMBERED_COLUMNS: usize = 32;
+
 /// A map from cells to values.
 #[derive(Debug, Clone)]
 pub struct CellMap<T> {
@@ -71,6 +74,33 @@ fn block_and_bit(key: CellKey) -> ((DimensionKey, DimensionKey), u64) {
     ((key.row / ROWS * ROWS, key.col), 1 << (key.row % ROWS))
 }
 
+/// Finds the positions of blocks. It remembers its results, because neighboring blocks share their rows, and
+/// every band of rows has the same columns.
+struct BlockLocator<'a> {
+    rows: &'a Dimension,
+    cols: &'a Dimension,
+    band: Option<(DimensionKey, Option<usize>)>,
+    columns: [Option<(DimensionKey, Option<usize>)>; REMEMBERED_COLUMNS],
+}
+
+impl<'a> BlockLocator<'a> {
+    fn new(rows: &'a Dimension, cols: &'a Dimension) -> BlockLocator<'a> {
+        BlockLocator { rows, cols, band: None, columns: [None; REMEMBERED_COLUMNS] }
+    }
+
+    /// Returns the position of a block's first row, provided all of its rows are live and contiguous.
+    fn first_row(&mut self, first: DimensionKey) -> Option<usize> {
+        self.band.take_if(|(key, _)| *key != first);
+        self.band.get_or_insert_with(|| (first, self.rows.order().contiguous_position(first..first + ROWS))).1
+    }
+
+    fn column(&mut self, col: DimensionKey) -> Option<usize> {
+        let remembered = &mut self.columns[col as usize % REMEMBERED_COLUMNS];
+        remembered.take_if(|(key, _)| *key != col);
+        remembered.get_or_insert_with(|| (col, self.cols.position(col))).1
+    }
+}
+
 impl<T> Default for CellMap<T> {
     fn default() -> CellMap<T> {
         CellMap { blocks: BTreeMap::new(), len: 0 }
@@ -109,9 +139,10 @@ impl<T> CellMap<T> {
     pub(crate) fn extent(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
         // The last blocks are usually the lowest, so most of the others need not be read.
+        let mut locator = BlockLocator::new(rows, cols);
         for ((first, col), block) in self.blocks.iter().rev() {
-            let Some(col) = cols.position(*col) else { continue };
-            let row = match rows.order().contiguous_position(*first..first + ROWS) {
+            let Some(col) = locator.column(*col) else { continue };
+            let row = match locator.first_row(*first) {
                 Some(start) if col < last_col && start + ROWS as usize <= last_row => continue,
                 Some(start) => start + (ROWS - block.filled.leading_zeros()) as usize,
                 None => {
@@ -127,14 +158,32 @@ impl<T> CellMap<T> {
 
     /// Returns vertical ranges that together cover exactly the cells with values, in no particular order.
     pub(crate) fn runs(&self, rows: &Dimension, cols: &Dimension) -> Vec<CellRange> {
-        let mut runs = Vec::new();
+        let mut runs: Vec<CellRange> = Vec::new();
+        // The index of each column's latest run.
+        let mut latest: Vec<Option<usize>> = Vec::new();
+        let mut add = |col: usize, row: usize, count: usize| {
+            latest.resize(latest.len().max(col + 1), None);
+            match latest[col].map(|index| &mut runs[index]) {
+                Some(run) if run.last_row + 1 == row => run.last_row += count,
+                _ => {
+                    latest[col] = Some(runs.len());
+                    runs.push(CellRange {
+                        last_row: row + count - 1,
+                        ..CellRange::cell(Position { row, col })
+                    });
+                }
+            }
+        };
+
+        let mut locator = BlockLocator::new(rows, cols);
         for ((first, col), block) in &self.blocks {
-            let Some(col) = cols.position(*col) else { continue };
-            let cell = |row| CellRange::cell(Position { row, col });
-            match rows.order().contiguous_position(*first..first + ROWS).filter(|_| block.filled == u64::MAX)
-            {
-                Some(row) => runs.push(CellRange { last_row: row + ROWS as usize - 1, ..cell(row) }),
-                None => runs.extend(block.rows().filter_map(|row| rows.position(first + row)).map(cell)),
+            let Some(col) = locator.column(*col) else { continue };
+            if let Some(row) = locator.first_row(*first).filter(|_| block.filled == u64::MAX) {
+                add(col, row, ROWS as usize);
+                continue;
+            }
+            for row in block.rows().filter_map(|row| rows.position(first + row)) {
+                add(col, row, 1);
             }
         }
         runs
@@ -235,6 +284,20 @@ mod tests {
         assert_eq!(map.formulas().count(), 0);
         map.insert(key, Cell::Formula("=1".into()));
         assert_eq!(map.formulas().collect::<Vec<_>>(), [(key, "=1")]);
+    }
+
+    #[test]
+    fn long_column_is_one_run() {
+        let mut map = CellMap::default();
+        for row in (0..1_000).filter(|row| *row != 900) {
+            map.insert(CellKey { row, col: 0 }, ());
+            map.insert(CellKey { row, col: 32 }, ());
+        }
+        let runs = map.runs(&Dimension::new(Axis::Row), &Dimension::new(Axis::Col));
+        assert_eq!(
+            Vec::from_iter(runs.iter().map(|run| run.name())),
+            ["A1:A900", "AG1:AG900", "A902:A1000", "AG902:AG1000"]
+        );
     }
 
     proptest! {

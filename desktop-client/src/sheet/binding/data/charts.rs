@@ -143,7 +143,12 @@ impl Binding {
     pub(crate) fn insert_chart(self: &Rc<Self>) {
         let before: Vec<String> = self.charts.shown.borrow().keys().cloned().collect();
         let sheet = self.shown.borrow().clone();
-        let insert = Operation::InsertChart { range: self.range_ref(), more: self.extra_ranges() };
+        let insert = Operation::InsertChart {
+            range: self.range_ref(),
+            more: self.extra_ranges(),
+            kind: None,
+            title: None,
+        };
         self.run_with_callback(&sheet.clone(), insert, move |binding| {
             if binding.parts.editor.is_editing() || *binding.shown.borrow() != sheet {
                 return;

@@ -13,7 +13,7 @@ const ENTRY_BYTES: usize = 64;
 
 /// The formats active at a text position, by name.
 #[derive(Default)]
-pub(super) struct Formats<'a> {
+pub(crate) struct Formats<'a> {
     active: BTreeMap<&'a str, &'a str>,
     bytes: usize,
 }
@@ -24,7 +24,7 @@ pub(crate) struct ByteBudget(Cell<usize>);
 
 impl<'a> Formats<'a> {
     /// Sets a formatting attribute for the text that follows. `value` is JSON, and null clears the attribute.
-    pub(super) fn set(&mut self, name: &'a str, value: &'a str) {
+    pub(crate) fn set(&mut self, name: &'a str, value: &'a str) {
         let is_end = parse(value).is_null();
         let old = if is_end { self.active.remove(name) } else { self.active.insert(name, value) };
         let bytes = |value: &str| ENTRY_BYTES + name.len() + value.len();
@@ -37,7 +37,7 @@ impl<'a> Formats<'a> {
     }
 
     /// Returns the formats for one text run. The formats are omitted if they would exceed the budget.
-    pub(super) fn for_run(&self, budget: &ByteBudget) -> Vec<(&'a str, Value)> {
+    pub(crate) fn for_run(&self, budget: &ByteBudget) -> Vec<(&'a str, Value)> {
         if !budget.take(self.bytes) {
             return Vec::new();
         }
@@ -58,7 +58,7 @@ impl ByteBudget {
     }
 
     /// Returns true if the budget was exceeded, meaning the output is incomplete.
-    pub(super) fn is_exceeded(&self) -> bool {
+    pub(crate) fn is_exceeded(&self) -> bool {
         self.0.get() == 0
     }
 }

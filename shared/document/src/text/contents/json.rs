@@ -1,7 +1,7 @@
 //! Shared types as JSON.
 
 use serde_json::{Map, Value, json};
-use shared::protocol::lib0::{Lib0Error, Lib0Reader, NUMBER_MAX};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, NUMBER_MAX, write_byte_string, write_number};
 
 use super::formats::{ByteBudget, Formats};
 use super::tree::{TreeItem, TypeNode};
@@ -40,12 +40,10 @@ fn attributes(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
 }
 
 fn children(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
-    let is_xml = |item: &TreeItem<'_>| {
-        matches!(item, TreeItem::Type(TypeNode { kind: XML_ELEMENT | XML_HOOK | XML_TEXT, .. }))
-    };
     match node.kind {
-        UNSPECIFIED | XML_FRAGMENT if node.children.iter().all(is_xml) => xml::markup(node, budget).into(),
-        UNSPECIFIED | XML_FRAGMENT | TEXT if node.has_text() => text_to_json(node, budget),
+        TEXT => text_to_json(node, budget),
+        UNSPECIFIED | XML_FRAGMENT if node.has_only_xml() => xml::markup(node, budget).into(),
+        UNSPECIFIED | XML_FRAGMENT if node.has_text() => text_to_json(node, budget),
         _ => node.children.iter().map(|child| item_to_json(child, budget)).collect(),
     }
 }
@@ -57,6 +55,7 @@ fn text_to_json(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
     }
     let mut formats = Formats::default();
     let mut steps: Vec<Value> = Vec::new();
+    let mut ends_with_letters = false;
     for child in &node.children {
         if let TreeItem::Format(name, value) = child {
             formats.set(name, value);
@@ -67,10 +66,24 @@ fn text_to_json(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
             let formats = formats.for_run(budget).into_iter().map(|(name, value)| (name.to_owned(), value));
             step["attributes"] = formats.collect::<Map<_, _>>().into();
         }
+        // Editors leave redundant formats behind, which must not split a run.
+        if let TreeItem::Letters(letters) = child
+            && ends_with_letters
+            && let Some(last) = steps.last_mut()
+            && last.get("attributes") == step.get("attributes")
+            && let Some(Value::String(run)) = last.get_mut("insert")
+        {
+            run.push_str(letters);
+            continue;
+        }
+        ends_with_letters = matches!(child, TreeItem::Letters(_));
         steps.push(step);
     }
-    // Formats without text have no effect.
-    if steps.is_empty() { "".into() } else { steps.into() }
+    match &mut steps[..] {
+        [] => "".into(),
+        [only] if ends_with_letters && only.get("attributes").is_none() => only["insert"].take(),
+        _ => steps.into(),
+    }
 }
 
 /// Converts a list item or map value to JSON.
@@ -79,9 +92,9 @@ pub(crate) fn item_to_json(item: &TreeItem<'_>, budget: &ByteBudget) -> Value {
         TreeItem::Letters(letters) => letters.to_string().into(),
         TreeItem::Embed(json) => parse(json),
         TreeItem::Format(..) => Value::Null,
-        TreeItem::Value(bytes) => read_value(&mut Lib0Reader::new(bytes)).unwrap_or_default(),
+        TreeItem::Value(bytes) => decode_value(bytes),
         TreeItem::Bytes(bytes) => bytes_to_json(bytes),
-        TreeItem::Subdocument(guid) => json!({ "subdocument": guid }),
+        TreeItem::Subdocument(guid, _) => json!({ "subdocument": guid }),
         TreeItem::Type(node) => from_node(node, budget),
     }
 }
@@ -96,7 +109,11 @@ pub(crate) fn parse(json: &str) -> Value {
     }
 }
 
-/// Reads a lib0-encoded value that was validated on arrival.
+/// Decodes a lib0-encoded value that was validated on arrival.
+pub(crate) fn decode_value(bytes: &[u8]) -> Value {
+    read_value(&mut Lib0Reader::new(bytes)).unwrap_or_default()
+}
+
 fn read_value(reader: &mut Lib0Reader<'_>) -> Result<Value, Lib0Error> {
     Ok(match reader.byte()? {
         125 => read_integer(reader)?.into(),
@@ -156,4 +173,36 @@ fn big_int_to_json(number: i64) -> Value {
 fn bytes_to_json(bytes: &[u8]) -> Value {
     let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     json!({ "bytes": digits })
+}
+
+/// Writes a value in lib0's `any` encoding.
+pub(crate) fn write_value(out: &mut Vec<u8>, value: &Value) {
+    match value {
+        Value::Null => out.push(126),
+        Value::Bool(is_true) => out.push(if *is_true { 120 } else { 121 }),
+        Value::Number(number) => match number.as_u64() {
+            Some(small @ 0..64) => out.extend([125, small as u8]),
+            _ => {
+                out.push(123);
+                out.extend(number.as_f64().unwrap_or_default().to_be_bytes());
+            }
+        },
+        Value::String(string) => {
+            out.push(119);
+            write_byte_string(out, string.as_bytes());
+        }
+        Value::Array(values) => {
+            out.push(117);
+            write_number(out, values.len() as u64);
+            values.iter().for_each(|value| write_value(out, value));
+        }
+        Value::Object(members) => {
+            out.push(118);
+            write_number(out, members.len() as u64);
+            for (key, value) in members {
+                write_byte_string(out, key.as_bytes());
+                write_value(out, value);
+            }
+        }
+    }
 }

@@ -45,7 +45,6 @@ use tree::Tree;
 use super::CONTENT;
 use crate::META;
 use crate::guard::{Document, EnginePanic, Lists};
-use crate::update::content::{XML_ELEMENT, XML_TEXT};
 use crate::update::parser::Parent;
 
 /// Maximum size in bytes of pretty-printed JSON. Longer output is unlikely to be read by a person, and deeply
@@ -57,6 +56,8 @@ const INDENTED_BYTES_MAX: usize = 64 * 1024;
 pub struct Contents {
     /// Name and text of each root type that contains text or XML.
     texts: Vec<(String, String)>,
+    /// The text of `content`, if it has only whitespace, formatting and embeds.
+    blank_content: Option<String>,
     /// Root types as JSON.
     types: Map<String, Value>,
     /// Names of the root types that are maps or arrays.
@@ -78,6 +79,7 @@ impl Contents {
         let (mut texts, mut types, budget) =
             (Vec::new(), Map::new(), ByteBudget::with_limit(DOCUMENT_BYTES_MAX));
         let mut data_roots = Vec::new();
+        let mut blank_content = None;
         for name in lists.roots() {
             let root = tree.root(name);
             if root.is_empty() {
@@ -86,8 +88,10 @@ impl Contents {
             let letters = plain_text::extract(&root);
             if name != META && !letters.trim().is_empty() {
                 texts.push((name.to_owned(), letters));
+            } else if name == CONTENT && root.has_text() {
+                blank_content = Some(letters);
             }
-            if !root.has_text() && !root.child_types().any(|it| matches!(it.kind, XML_ELEMENT | XML_TEXT)) {
+            if root.is_data_root() {
                 data_roots.push(name.to_owned());
             }
             let shown = json::from_node(&root, &budget);
@@ -95,15 +99,16 @@ impl Contents {
             types.insert(name.to_owned(), if budget.is_exceeded() { too_long() } else { shown });
         }
         texts.sort_by_key(|(name, _)| name != CONTENT);
-        Ok(Contents { texts, types, data_roots, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
+        let is_text = tree.items.is_text(Parent::Root(CONTENT));
+        Ok(Contents { texts, blank_content, types, data_roots, is_text })
     }
 
     /// Returns the contents as plain text.
     pub fn text(&self) -> String {
         let data = || self.types.iter().filter(|(name, _)| *name != META);
         if self.texts.is_empty() {
-            return match self.types.get(CONTENT) {
-                Some(Value::String(blank)) if data().count() == 1 => blank.clone(),
+            return match &self.blank_content {
+                Some(blank) if data().count() == 1 => blank.clone(),
                 _ if data().next().is_none() => String::new(),
                 _ => {
                     let data: Map<_, _> = data().map(|(name, value)| (name.clone(), value.clone())).collect();
@@ -131,6 +136,11 @@ impl Contents {
     /// Returns the root types that are maps or arrays, as JSON.
     pub fn into_data(mut self) -> Map<String, Value> {
         self.data_roots.iter().filter_map(|name| self.types.remove_entry(name)).collect()
+    }
+
+    /// Returns true if there is nothing but unformatted text in `content`.
+    pub(crate) fn is_only_text(&self) -> bool {
+        self.types.iter().all(|(name, value)| name == CONTENT && self.is_text && value.is_string())
     }
 
     /// Returns true if the document can be edited as plain text, meaning that all of its text is in `content`

@@ -149,3 +149,38 @@ fn oversized_formats_and_attributes_are_reported() {
         assert!(types[name]["error"].as_str().unwrap().contains("too large"), "{name}");
     }
 }
+
+#[test]
+fn overwritten_key_is_still_read_after_a_reload() {
+    let (text, types, is_plain) = read(|txn| {
+        let map = txn.get_or_insert_map("map");
+        map.insert(txn, "a", "tea");
+        map.insert(txn, "a", "quince");
+    });
+    assert_eq!(types, json!({ "map": { "a": "quince" } }));
+    assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), types);
+    assert!(!is_plain);
+}
+
+#[test]
+fn deleted_data_does_not_change_how_a_document_reads() {
+    let mut open = Document::new(DocumentKind::Text, 1);
+    open.edit(|txn| {
+        txn.get_or_insert_text("content").insert(txn, 0, "letters");
+        txn.get_or_insert_map("map").insert(txn, "a", "tea");
+    })
+    .unwrap();
+    open.edit(|txn| txn.get_or_insert_map("map").remove(txn, "a")).unwrap();
+    let reloaded = Document::load(DocumentKind::Text, 2, &open.snapshot().unwrap()).unwrap();
+    assert_eq!([text::contents(&open), text::contents(&reloaded)], [Ok(None), Ok(None)]);
+}
+
+#[test]
+fn text_with_only_an_image_is_blank() {
+    let (text, _, is_plain) = read(|txn| {
+        let content = txn.get_or_insert_text("content");
+        content.insert(txn, 0, "\n");
+        content.insert_embed(txn, 0, Any::from_json(r#"{"image":"a.png"}"#).unwrap());
+    });
+    assert_eq!((&text[..], is_plain), ("\n", true));
+}

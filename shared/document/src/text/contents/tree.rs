@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
 use crate::guard::Lists;
-use crate::update::content::{self, UNSPECIFIED};
+use crate::update::content::{self, UNSPECIFIED, XML_ELEMENT, XML_HOOK, XML_TEXT};
 use crate::update::parser::{Id, Parent, Update, UpdateBlock};
 
 /// String tag in lib0's value encoding.
@@ -13,7 +13,7 @@ const ANY_STRING: u8 = 119;
 
 /// Reads shared types.
 pub(crate) struct Tree<'l, 'a> {
-    lists: &'l Lists<'a>,
+    pub(crate) lists: &'l Lists<'a>,
     pub(crate) items: crate::guard::Items<'l, 'a>,
     pub(crate) bytes: &'a [u8],
 }
@@ -45,7 +45,8 @@ pub(crate) enum TreeItem<'a> {
     /// A lib0-encoded value.
     Value(&'a [u8]),
     Bytes(&'a [u8]),
-    Subdocument(&'a str),
+    /// A subdocument's guid, and its lib0-encoded options.
+    Subdocument(&'a str, &'a [u8]),
     Type(TypeNode<'a>),
 }
 
@@ -81,6 +82,19 @@ impl<'a> TypeNode<'a> {
             matches!(item, TreeItem::Letters(_) | TreeItem::Format(..) | TreeItem::Embed(_))
         };
         self.children.iter().any(is_letters)
+    }
+
+    /// Returns true if the type has children, and all of them are XML nodes.
+    pub(crate) fn has_only_xml(&self) -> bool {
+        let is_xml = |item: &TreeItem<'_>| {
+            matches!(item, TreeItem::Type(TypeNode { kind: XML_ELEMENT | XML_HOOK | XML_TEXT, .. }))
+        };
+        !self.children.is_empty() && self.children.iter().all(is_xml)
+    }
+
+    /// Returns true if a root type is a map or an array, judging by its current content.
+    pub(crate) fn is_data_root(&self) -> bool {
+        !self.has_text() && !self.has_only_xml()
     }
 }
 
@@ -127,7 +141,9 @@ impl<'l, 'a> Tree<'l, 'a> {
             content::FORMAT => out.push(TreeItem::Format(reader.text()?, reader.text()?)),
             content::EMBED => out.push(TreeItem::Embed(reader.text()?)),
             content::BINARY => out.push(TreeItem::Bytes(reader.byte_string()?)),
-            content::SUBDOCUMENT => out.push(TreeItem::Subdocument(reader.text()?)),
+            content::SUBDOCUMENT => {
+                out.push(TreeItem::Subdocument(reader.text()?, read_value_bytes(&mut reader)?));
+            }
             content::JSON => {
                 for _ in 0..reader.number()? {
                     out.push(TreeItem::Embed(reader.text()?));
@@ -151,7 +167,7 @@ impl<'l, 'a> Tree<'l, 'a> {
 }
 
 /// Returns the bytes of the next value.
-fn read_value_bytes<'a>(reader: &mut Lib0Reader<'a>) -> Result<&'a [u8], Lib0Error> {
+pub(crate) fn read_value_bytes<'a>(reader: &mut Lib0Reader<'a>) -> Result<&'a [u8], Lib0Error> {
     let mut ahead = reader.clone();
     content::read_value(&mut ahead).map_err(|_| Lib0Error::End)?;
     reader.take(ahead.position() - reader.position())
