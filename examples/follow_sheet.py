@@ -22,7 +22,7 @@ def events(server, document, token=None):
                 # A line without a newline was truncated.
                 if line.startswith(b"data: ") and line.endswith(b"\n"):
                     event = json.loads(line[6:])
-                    if event["type"] != "error":
+                    if event["type"] in ("content", "change"):
                         headers["Last-Event-ID"] = event["revision"]
                         yield event
         except HTTPError as refusal:

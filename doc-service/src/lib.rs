@@ -19,7 +19,7 @@
 //!
 //! - [`start`]: starts and stops the service.
 //! - [`cli`]: subcommands for operators.
-//! - [`api`]: HTTP, WebSocket and `docs:control`.
+//! - [`api`]: HTTP, WebSocket and Redis clients.
 //! - [`replica`]: one live copy of each document that the web app or the API is using.
 //! - [`service`]: the state that all endpoints share. [`local_node`]: the cluster node managed by the
 //!   service.

@@ -16,7 +16,7 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
 use crate::api::sockets::listener;
-use crate::api::{control, http};
+use crate::api::{http, redis};
 use crate::auth::{KeyLoadError, Keys, first_link};
 use crate::cli::{admin, backup};
 use crate::config::ServerSettings;
@@ -24,14 +24,14 @@ use crate::local_node::machine::{LocalMachine, check_not_wiped};
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
-use crate::runtime::health::{Health, HealthProblem};
+use crate::runtime::health::{Health, HealthProblem, ServiceStore};
 use crate::service::Service;
 use crate::store::history::store::Store;
 
 /// Time allowed for saving the last edits after the rooms close.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 
-/// Interval between checks of the object store.
+/// Interval between checks of the service's stores.
 const STORE_CHECK_EVERY: Duration = Duration::from_secs(5);
 
 /// Errors that can occur during service startup or shutdown.
@@ -121,6 +121,9 @@ pub async fn run_until(
     };
     let store = store.map(|store| store.with_copies_in(&client));
     let service = Arc::new(Service::new(client, &settings, keys, store));
+    if let Some(machine) = machine {
+        service.health.expect_copies_on(&machine.name);
+    }
     if let Some(history) = &service.history {
         // If this fails, `maintain_history` retries it.
         let verified = async { history.attach().await.is_ok() && history.store.check_marker().await.is_ok() };
@@ -129,7 +132,7 @@ pub async fn run_until(
             settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
         }
     }
-    let requests = control::subscribe(&service.client).await?;
+    let requests = redis::Subscriptions::open(&service.client).await?;
     // Other problems are transient.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =
         service.health.check_settings().await
@@ -150,6 +153,7 @@ pub async fn run_until(
     tracing::info!("Ready to accept connections on {address}");
     let replicas = Arc::new(Replicas::new(service.clone()));
     let router = http::router(replicas.clone());
+    let backups = settings.backups.clone().map(|settings| backup::Schedule::new(service.clone(), settings));
     let removed = or_pending(machine.map(|it| Box::pin(admin::wait_until_removed(it, &service.client))));
     tokio::select! {
         biased;
@@ -158,6 +162,7 @@ pub async fn run_until(
         () = watch_store(&service, machine) => tracing::error!(
             "this machine was declared dead and removed from the cluster; shutting down"
         ),
+        never = Box::pin(watch_index(&service, machine)) => match never {},
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
@@ -166,14 +171,17 @@ pub async fn run_until(
         never = service.auth.refresh() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
+        never = Box::pin(run_backups(&service, machine, backups.as_ref())) => match never {},
         never = maintain_history(&service) => match never {},
         never = Box::pin(service.directory.adopt_orphans(settings.save_every)) => match never {},
         () = renewing => {}
-        () = service.directory.check_snapshots() => {}
-        () = control::serve(replicas, requests) => {}
+        never = Box::pin(redis::serve(replicas, requests)) => match never {},
     }
     service.auth.audit.flush(true).await;
     service.directory.stop().await;
+    if let Some(backups) = &backups {
+        let _ = timeout(SETTLE_DEADLINE, Box::pin(backups.finish())).await;
+    }
     check_all_saved(&service).await?;
     tracing::info!("stopped; all open documents were saved");
     Ok(())
@@ -241,8 +249,8 @@ async fn watch_store(service: &Service, machine: Option<&LocalMachine>) {
     let Some(store) = service.history.as_ref().map(|history| &history.store) else {
         return std::future::pending().await;
     };
-    let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let (name, mut has_read_failed) = (machine.map_or_else(host, |machine| machine.name.clone()), false);
+    let name = machine_name(machine);
+    let mut has_read_failed = false;
     loop {
         sleep(STORE_CHECK_EVERY).await;
         // A successful read must not hide the fact that writes are failing.
@@ -256,8 +264,44 @@ async fn watch_store(service: &Service, machine: Option<&LocalMachine>) {
                 return;
             }
         }
-        service.health.record_store_status(&name, !store.is_unavailable()).await;
+        service.health.record_store_status(ServiceStore::Objects, &name, !store.is_unavailable()).await;
     }
+}
+
+/// Keeps the health model up to date on a store whose users notice its failures.
+async fn report_store(
+    service: &Service,
+    machine: Option<&LocalMachine>,
+    store: ServiceStore,
+    is_failing: impl Fn() -> bool,
+) -> Infallible {
+    let name = machine_name(machine);
+    loop {
+        sleep(STORE_CHECK_EVERY).await;
+        service.health.record_store_status(store, &name, !is_failing()).await;
+    }
+}
+
+async fn watch_index(service: &Service, machine: Option<&LocalMachine>) -> Infallible {
+    report_store(service, machine, ServiceStore::Index, || service.finder.is_failing()).await
+}
+
+async fn run_backups(
+    service: &Service,
+    machine: Option<&LocalMachine>,
+    schedule: Option<&backup::Schedule>,
+) -> Infallible {
+    let Some(schedule) = schedule else { return std::future::pending().await };
+    tokio::select! {
+        biased;
+        never = schedule.run() => never,
+        never = report_store(service, machine, ServiceStore::Backups, || schedule.is_failing()) => never,
+    }
+}
+
+fn machine_name(machine: Option<&LocalMachine>) -> String {
+    let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+    machine.map_or_else(host, |machine| machine.name.clone())
 }
 
 async fn maintain_history(service: &Service) -> Infallible {

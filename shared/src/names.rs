@@ -150,9 +150,35 @@ impl DocumentId {
         ["receipts", "receipts:order"].map(|name| format!("{}:{name}", self.snapshot_key()))
     }
 
-    /// Key marking that a conditional write has started at this revision.
-    pub fn revision_key(&self, revision: u64) -> String {
-        format!("{}:revision:{revision:016x}", self.snapshot_key())
+    /// Key of the write journal, a hash with the ids of the latest batches of writes and the batch that is
+    /// being published.
+    pub fn journal_key(&self) -> String {
+        self.key(":journal")
+    }
+
+    /// Key of the lock held by the service that is writing. The value is a string with a TTL.
+    pub fn write_lock_key(&self) -> String {
+        self.key(":journal:lock")
+    }
+
+    /// Key that exists while a service is waiting for the [write lock](Self::write_lock_key).
+    pub fn write_waiter_key(&self) -> String {
+        self.key(":journal:waiter")
+    }
+
+    /// Key of the stream of JSON edits that have not been applied yet.
+    pub fn edits_key(&self) -> String {
+        self.key(":edits")
+    }
+
+    /// Key of the stream with the results of the latest JSON edits. It has a TTL.
+    pub fn results_key(&self) -> String {
+        self.key(":results")
+    }
+
+    /// Key in which a client names the revision that its `SET` of the readable snapshot is based on.
+    pub fn base_key(&self) -> String {
+        self.key(":base")
     }
 
     /// Returns the document that a [metadata key](Self::meta_key) belongs to.

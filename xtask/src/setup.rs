@@ -83,7 +83,8 @@ const SYSTEM_TEST_PACKAGES: &[&str] = &[
 const NODE_FOLDERS: &[&str] = &["doc-service/tests/node", web::FOLDER];
 
 /// Directories with Node.js packages that only the system tier requires.
-const SYSTEM_NODE_FOLDERS: &[&str] = &["cluster/tests/ioredis", "cluster/tests/programs", "examples/tiptap"];
+const SYSTEM_NODE_FOLDERS: &[&str] =
+    &["cluster/tests/ioredis", "cluster/tests/programs", "examples/tiptap", "examples/hocuspocus-import"];
 
 /// pkg-config names of the desktop app's libraries. Non-Debian systems must provide them.
 const LIBRARIES: &[&str] = &["gtk4", "libadwaita-1", "gtksourceview-5"];

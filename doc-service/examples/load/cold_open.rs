@@ -2,6 +2,7 @@
 
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde_json::{Value, json};
+use yrs::{Text, Transact};
 
 use super::client::TargetDocument;
 use super::replica::ClientReplica;
@@ -23,8 +24,31 @@ pub(crate) async fn upload(target: &TargetDocument, typed: &[u8]) -> String {
 
 /// Uploads a document and opens it repeatedly, as specified by `times`. Before each run, the document is left
 /// idle with no clients. Measures the time from connecting until the client has received the full text.
-pub(crate) async fn run(target: &TargetDocument, typed: &[u8], times: usize, pause: Duration) -> Value {
-    let text = upload(target, typed).await;
+/// `tail` characters are typed in a session of their own before the first run.
+pub(crate) async fn run(
+    target: &TargetDocument,
+    typed: &[u8],
+    times: usize,
+    pause: Duration,
+    tail: usize,
+) -> Value {
+    let mut text = upload(target, typed).await;
+    if tail > 0 {
+        sleep(pause).await;
+        let (mut sender, _receiver, document) = target.open().await;
+        let doc = ClientReplica::from_updates(document).doc();
+        let content = doc.get_or_insert_text("content");
+        for _ in 0..tail {
+            let update = {
+                let mut transaction = doc.transact_mut();
+                content.insert(&mut transaction, 0, "x");
+                transaction.encode_update_v1()
+            };
+            sender.edit(&update).await;
+            text.insert(0, 'x');
+        }
+        sleep(pause).await;
+    }
     let (mut took_ms, mut bytes) = (Vec::new(), 0);
     for _ in 0..times {
         sleep(pause).await;

@@ -19,9 +19,11 @@
 //! # A room of 100, where 10 type
 //! $load --clients 100 --typists 10 --per-second 5 --seconds 8
 //! # Memory and CPU time of idle documents of 2,000 letters. It needs a fresh server, and `ulimit -n`.
-//! $load --documents 1000 --idle 2000 --seconds 15
+//! $load --documents 1000 --idle 2000 --clients 2 --cursors 1 --seconds 30
 //! # Cold open. The service needs `--idle-after 1s`.
 //! $load --open 270000 --times 5
+//! # The same, after a session of ten keystrokes
+//! $load --open 270000 --times 5 --tail 10
 //!
 //! # Everybody types
 //! $load --clients 200 --per-second 5 --seconds 5
@@ -77,6 +79,7 @@ struct Flags {
     text: Vec<u8>,
     open: Vec<u8>,
     times: usize,
+    tail: usize,
 }
 
 fn main() {
@@ -94,9 +97,7 @@ fn main() {
         } else if flags.burst > 0 {
             burst::run(target, flags.burst, flags.in_flight, &flags.meter).await
         } else if !flags.open.is_empty() {
-            cold_open::run(target, &flags.open, flags.times, CLOSED_FOR).await
-        } else if flags.idle > 0 {
-            idle::run(&targets, flags.idle, time, &flags.meter).await
+            cold_open::run(target, &flags.open, flags.times, CLOSED_FOR, flags.tail).await
         } else {
             let mut plan = typing::Workload {
                 clients: flags.clients,
@@ -106,6 +107,9 @@ fn main() {
                 cursors: flags.cursors,
                 pause: Duration::ZERO,
             };
+            if flags.idle > 0 {
+                return idle::run(&targets, flags.idle, plan, &flags.meter).await;
+            }
             if flags.ramp > 0 {
                 return typing::ramp(&targets, flags.ramp, plan).await;
             }
@@ -148,6 +152,7 @@ fn parse_flags() -> Flags {
         text: Vec::new(),
         open: Vec::new(),
         times: 5,
+        tail: 0,
     };
     let mut arguments = std::env::args().skip(1);
     while let Some(name) = arguments.next() {
@@ -179,6 +184,7 @@ fn parse_flags() -> Flags {
             "--readers" => flags.readers = number() as usize,
             "--open" => flags.open = long_text(&value),
             "--text" => flags.text = long_text(&value),
+            "--tail" => flags.tail = number() as usize,
             "--times" => flags.times = number() as usize,
             _ => panic!("unknown option {name}"),
         }

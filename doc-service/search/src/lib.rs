@@ -168,6 +168,11 @@ impl SearchIndex {
         Ok(())
     }
 
+    /// Returns false if the index is only in memory.
+    pub fn is_on_disk(&self) -> bool {
+        self.directory.is_some()
+    }
+
     /// Returns true if the caller must commit before adding more entries.
     pub fn is_full(&self) -> bool {
         self.pending.len() >= PENDING_ENTRIES_MAX || self.pending_bytes >= PENDING_BYTES_MAX

@@ -2,8 +2,9 @@
 //!
 //! - [`http`]: the HTTP API, the web app, and WebSocket upgrades.
 //! - [`sockets`]: the listener and WebSocket connections.
-//! - [`control`]: the `docs:control` channel, for clients that only speak RESP.
+//! - [`redis`]: the channels and streams for Redis clients. [`control`]: their requests on `docs:control`.
 
 pub mod control;
 pub mod http;
+pub mod redis;
 pub mod sockets;

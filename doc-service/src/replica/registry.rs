@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
 use rustidocs_document::catalog::MetaLookup;
 use rustidocs_document::users::Author;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::task::spawn;
-use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_runtime::time::{Duration, sleep_until, timeout};
 use shared::error_code::ErrorCode;
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
 use shared::names::DocumentId;
@@ -17,8 +16,11 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::Instrument;
 
 use super::calls::Problem;
+use super::calls::rebase::TextChange;
 use super::content::ReplicaContent;
-use super::events::EventFollower;
+use super::events::event::User;
+use super::events::feed::Flush;
+use super::events::{EventFollower, StreamStart};
 use super::task::{self, Job, ReplicaActorMessage, Reply};
 use super::view::browsers::BrowserInput;
 use super::view::request::{RequestError, SequencedRequest};
@@ -36,6 +38,9 @@ const REPLY_DEADLINE: Duration = Duration::from_secs(30);
 
 /// How long a replica stays open after a save, so that the next save can reuse the calculated formula values.
 const KEPT_AFTER_SAVE: Duration = Duration::from_secs(60);
+
+/// Time for the other services to report their users, after a document was opened.
+const USERS_KNOWN_AFTER: Duration = Duration::from_millis(500);
 
 /// The open replicas.
 #[derive(Debug)]
@@ -62,13 +67,7 @@ pub struct Viewer {
 
 impl Registry {
     pub(super) fn new(service: Arc<Service>) -> Arc<Registry> {
-        let registry = Arc::new(Registry { service, replicas: DashMap::new() });
-        let weak = Arc::downgrade(&registry);
-        registry.service.live_workbooks.set_provider(move |id, usage| {
-            let registry = weak.upgrade();
-            Box::pin(async move { registry?.state_for_save(&id, usage).await })
-        });
-        registry
+        Arc::new(Registry { service, replicas: DashMap::new() })
     }
 
     /// Adds a web client to a spreadsheet.
@@ -114,8 +113,9 @@ impl Registry {
         id: &DocumentId,
         base: Option<u64>,
     ) -> Result<EventFollower, Problem> {
-        let (follower, replica) = (EventFollower(Outbox::default()), self.open(id).await?);
-        replica.run(Job::Follow(follower.0.clone(), base)).await?;
+        let replica = self.open(id).await?;
+        let mut follower = EventFollower { outbox: Outbox::default(), start: StreamStart::default() };
+        follower.start = replica.ask(|start| Job::Follow(follower.outbox.clone(), base, start)).await?;
         Ok(follower)
     }
 
@@ -132,7 +132,7 @@ impl Registry {
         }
     }
 
-    async fn state_for_save(
+    pub(super) async fn state_for_save(
         self: &Arc<Self>,
         id: &DocumentId,
         usage: ReplicaUse,
@@ -187,18 +187,34 @@ impl ReplicaHandle {
         &self,
         read: impl FnOnce(&mut ReplicaContent) -> T + Send + 'static,
     ) -> Result<T, CloseReason> {
+        self.ask(|result| Job::Inspect(Box::new(move |content| _ = result.send(read(content))))).await
+    }
+
+    /// Waits until subscribers have been sent the events for all edits so far. Takes the revisions that some
+    /// writes have produced, and returns the revisions of their events.
+    pub(crate) async fn flush_events(&self, writes: Vec<u64>) -> Result<Vec<u64>, CloseReason> {
+        self.ask(|done| Job::Flush(Flush { writes, done })).await
+    }
+
+    /// Returns the changes to the text after the revision of a recent event.
+    pub(super) async fn text_changes(&self, base: u64) -> Result<Vec<TextChange>, CloseReason> {
+        self.ask(|changes| Job::TextChanges(base, changes)).await
+    }
+
+    /// Returns the current revision, and the users who have the document open.
+    pub(super) async fn users(&self) -> Result<(u64, Vec<User>), CloseReason> {
+        let opened_at = self.ask(Job::OpenedAt).await?;
+        sleep_until(opened_at + USERS_KNOWN_AFTER).await;
+        self.ask(Job::Users).await
+    }
+
+    /// Runs a job, and waits for the value that it sends.
+    async fn ask<T>(&self, job: impl FnOnce(oneshot::Sender<T>) -> Job) -> Result<T, CloseReason> {
         let (sender, result) = oneshot::channel();
-        self.run(Job::Inspect(Box::new(move |content| _ = sender.send(read(content))))).await?;
-        result.await.map_err(|_| CloseReason::reloading())
-    }
-
-    /// Makes sure that later reads include a saved edit. The room may confirm an edit before relaying it.
-    pub(super) async fn ensure_applied(&self, update: Bytes, author: Author) -> Result<(), CloseReason> {
-        self.run(Job::Include(update, author)).await
-    }
-
-    async fn run(&self, job: Job) -> Result<(), CloseReason> {
-        self.request(|reply| ReplicaActorMessage::Job(job, reply)).await
+        let job = job(sender);
+        self.request(|reply| ReplicaActorMessage::Job(job, reply)).await?;
+        let late = |_| CloseReason::ClusterUnavailable("timed out reading the document".into());
+        timeout(REPLY_DEADLINE, result).await.map_err(late)?.map_err(|_| CloseReason::reloading())
     }
 
     async fn request<T>(

@@ -24,8 +24,8 @@ use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAct
 use crate::service::Service;
 use crate::store::memory::Reservation;
 
-/// Timeout for receiving the document from its room, and for saving an edit.
-pub(super) const ROOM_DEADLINE: Duration = Duration::from_secs(20);
+/// Timeout for receiving the document from its room.
+const ROOM_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Pause before rejoining the room.
 const REJOIN_PAUSE: Duration = Duration::from_secs(1);

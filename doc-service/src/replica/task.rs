@@ -7,25 +7,28 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use rustidocs_document::DocumentOptions;
-use rustidocs_document::text::Delta;
-use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::Author;
 use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
-use shared::limits::{API_WAITING_MAX, PIECE_BYTES};
+use shared::limits::API_WAITING_MAX;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+use super::calls::rebase::TextChange;
 use super::content::{MergeResult, ReplicaContent};
-use super::events::feed::Feed;
+use super::events::StreamStart;
+use super::events::event::{Cause, EventPayload, User};
+use super::events::feed::{Feed, FeedEdit, Flush};
+use super::events::users::Users;
 use super::room_connection::{
     LoadedDocument, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin,
 };
 use super::view::browsers::{BrowserInput, BrowserScheduler};
 use crate::room::RoomRequest;
 use crate::room::request::NOTHING;
+use crate::room::writes::{COMBINED_EDITS, Origin};
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
 use crate::store::memory;
@@ -57,10 +60,14 @@ pub(super) enum ReplicaActorMessage {
 /// out of date.
 pub(super) enum Job {
     Inspect(Box<dyn FnOnce(&mut ReplicaContent) + Send>),
-    /// Adds an event subscriber, with the id of the last event that it received.
-    Follow(Outbox, Option<u64>),
-    /// Applies a saved edit.
-    Include(Bytes, Author),
+    /// Adds an event subscriber, with the revision of the last event that it received.
+    Follow(Outbox, Option<u64>, oneshot::Sender<StreamStart>),
+    Flush(Flush),
+    /// Returns the changes to the text after a revision that subscribers have seen.
+    TextChanges(u64, oneshot::Sender<Vec<TextChange>>),
+    /// Returns the revision and the users.
+    Users(oneshot::Sender<(u64, Vec<User>)>),
+    OpenedAt(oneshot::Sender<Instant>),
 }
 
 /// Runs until the replica fails, or until it is idle and `retire` returns true.
@@ -118,6 +125,7 @@ struct Actor {
     outgoing: VecDeque<Outgoing>,
     browsers: BrowserScheduler,
     feed: Option<Feed>,
+    users: Users,
     /// Signaled after each edit.
     changed: watch::Sender<()>,
     jobs: VecDeque<(Job, Reply<()>)>,
@@ -175,6 +183,7 @@ impl Actor {
             outgoing: VecDeque::new(),
             browsers: BrowserScheduler::default(),
             feed: None,
+            users: Users::default(),
             changed,
             jobs: VecDeque::new(),
             computed,
@@ -294,7 +303,8 @@ impl Actor {
         {
             let edits = session.take_edits();
             let Some((_, author)) = edits.first() else { continue };
-            self.notify_subscribers(Some(author.clone()), Vec::new())?;
+            let cause = Cause { author: Some(author.clone()), origin: Origin::Editor, request: None };
+            self.notify_subscribers(FeedEdit { cause, ..FeedEdit::default() })?;
             edits.iter().for_each(|(update, _)| self.memory.grow(update));
             if self.is_joined() {
                 self.outgoing
@@ -305,29 +315,32 @@ impl Actor {
     }
 
     fn run_jobs(&mut self) -> Result<(), CloseReason> {
-        // An edit applied by `Job::Include` can depend on edits that the room has not relayed yet.
         while self.is_current
-            && self.content.document().pending_updates().next().is_none()
             && let Some((job, reply)) = self.jobs.pop_front()
         {
             if self.content.sheet().is_some_and(|session| session.refresh_clock(Instant::now())) {
-                self.notify_subscribers(None, Vec::new())?;
+                self.notify_subscribers(FeedEdit::default())?;
             }
             let mut result = Ok(());
             match job {
                 Job::Inspect(read) => read(&mut self.content),
-                Job::Follow(follower, base) => {
+                Job::Follow(follower, base, start) => {
                     let feed = match &mut self.feed {
                         Some(feed) => feed,
                         none => none.insert(Feed::new(self.content.snapshot()?, self.content.revision()?)),
                     };
-                    result = feed.subscribe(follower, base);
+                    result = feed.subscribe(follower, base).map(|started| _ = start.send(started));
                 }
-                Job::Include(update, author) => {
-                    let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
-                        .map_err(|_| CloseReason::reloading())?;
-                    self.apply(&Vec::from_iter(pieces.map(|it| Bytes::copy_from_slice(&it))), Some(author))?;
+                Job::Flush(flush) => match &mut self.feed {
+                    Some(feed) => feed.flush(flush),
+                    None => _ = flush.done.send(flush.writes),
+                },
+                Job::TextChanges(base, changes) => {
+                    let known = self.feed.iter().flat_map(|feed| feed.text_changes.after(base));
+                    let _ = changes.send(known.cloned().collect());
                 }
+                Job::Users(users) => _ = users.send((self.content.revision()?, self.users.list())),
+                Job::OpenedAt(time) => _ = time.send(self.opened_at),
             }
             let _ = reply.send(result);
         }
@@ -337,9 +350,16 @@ impl Actor {
     fn receive(&mut self, events: Vec<RoomEvent>) -> Result<(), CloseReason> {
         let (mut edits, now_ms) = (Vec::new(), self.now_ms());
         for event in events {
+            if let RoomEvent::Awareness(update) = &event {
+                let changes = self.users.receive(update, now_ms);
+                if !changes.is_empty() {
+                    self.apply_by_author(&std::mem::take(&mut edits))?;
+                    self.announce(changes);
+                }
+            }
             match (event, self.content.sheet()) {
                 (RoomEvent::Edit { update, author }, _) => edits.push((update, author)),
-                (RoomEvent::Missed(update), _) => edits.push((update, Bytes::new())),
+                (RoomEvent::Missed(update), _) => edits.push((update, Bytes::from_static(COMBINED_EDITS))),
                 // Only web clients edit a replica, and only they have an awareness state.
                 (_, None) => {}
                 (RoomEvent::SyncRequest(known), _) => {
@@ -361,33 +381,49 @@ impl Actor {
         self.apply_by_author(&edits)
     }
 
-    /// Applies updates along with their encoded authors. Subscribers receive consecutive updates from the
-    /// same author as a single change.
+    /// Applies updates along with their encoded sources. Subscribers receive consecutive updates from the
+    /// same source as a single change.
     fn apply_by_author(&mut self, mut edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
         let started = Instant::now();
         while let Some((_, author)) = edits.first() {
             let run = edits.iter().take_while(|(_, other)| other == author).count();
             let count =
                 if self.feed.is_some() && started.elapsed() < ATTRIBUTION_BUDGET { run } else { edits.len() };
-            let updates: Vec<Bytes> = edits[..count].iter().map(|(update, _)| update.clone()).collect();
-            self.apply(&updates, Author::decode(author).filter(|_| count == run))?;
+            self.apply(&edits[..count])?;
             edits = &edits[count..];
         }
         Ok(())
     }
 
-    fn apply(&mut self, updates: &[Bytes], author: Option<Author>) -> Result<(), CloseReason> {
-        let MergeResult { new, delta } = self.content.apply(updates)?;
+    fn apply(&mut self, edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
+        let updates: Vec<Bytes> = edits.iter().map(|(update, _)| update.clone()).collect();
+        let pending = self.content.document().pending_updates().count();
+        let MergeResult { new, delta } = self.content.apply(&updates)?;
         new.iter().for_each(|update| self.memory.grow(update));
-        delta.map_or(Ok(()), |delta| self.notify_subscribers(author, delta))
+        if delta.is_none() {
+            return Ok(());
+        }
+
+        // The change includes any pending edits that these have released.
+        let released =
+            (self.content.document().pending_updates().count() < pending).then_some(COMBINED_EDITS);
+        let sources = edits.iter().map(|(_, source)| &source[..]).chain(released);
+        let edit = FeedEdit::from_sources(sources.filter(|_| self.feed.is_some()), delta);
+        self.notify_subscribers(edit)
     }
 
-    fn notify_subscribers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
+    fn notify_subscribers(&mut self, edit: FeedEdit) -> Result<(), CloseReason> {
         self.changed.send_replace(());
-        if let Some(feed) = &mut self.feed {
-            feed.push(self.content.snapshot()?, self.content.revision()?, author, delta);
+        let Some(feed) = &mut self.feed else { return Ok(()) };
+        feed.push(self.content.snapshot()?, self.content.revision()?, edit)
+    }
+
+    /// Notifies subscribers of the users who have joined or left.
+    fn announce(&mut self, changes: Vec<EventPayload>) {
+        let Some(feed) = &mut self.feed else { return };
+        for change in changes {
+            feed.announce(change);
         }
-        Ok(())
     }
 
     /// Sends any edits that the room is missing. Queued edits are still sent separately, because the room
@@ -437,6 +473,8 @@ impl Actor {
     fn tick(&mut self) {
         self.ticked_at = Instant::now();
         self.feed.take_if(Feed::expire);
+        let left = self.users.expire(self.now_ms());
+        self.announce(left);
         self.memory.refresh(self.content.document());
         let (is_joined, now_ms) = (self.is_joined(), self.now_ms());
         let Some(session) = self.content.sheet() else { return };

@@ -159,6 +159,7 @@ impl Actor {
     async fn handle(&mut self, wake: Wake) -> Result<(), RoomExit> {
         let now = Instant::now();
         let mut out = Effects::default();
+        self.room.expire_presence(now);
         match wake {
             Wake::Event(event) => self.receive(event, now, &mut out).await?,
             Wake::Arrived(PublishOutcome::Edit(Ok(_))) if self.paced.is_empty() => return Ok(()),
@@ -281,6 +282,7 @@ impl Actor {
                 out.read_log = true;
                 self.paced.push((now, reply));
             }
+            RoomMessage::Admit(edits, reply) => _ = reply.send(self.room.size.check_all(&edits, now)),
             RoomMessage::SnapshotDiffers => self.saving.ticker.expedite(now),
             RoomMessage::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             RoomMessage::Reload => return Err(RoomExit::Closed(CloseReason::reloading())),
@@ -326,7 +328,7 @@ impl Actor {
         let is_unused = self.room.participants.is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
         let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_idle();
-        let is_saved = !self.saving.ticker.is_busy() && self.room.size.log().bytes == 0;
+        let is_saved = !self.saving.ticker.is_busy() && !self.has_new_log();
         // Other services' clients may keep typing indefinitely.
         if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last)) {
             return Err(if self.stopping.is_empty() {
@@ -341,8 +343,12 @@ impl Actor {
     /// Performs the actions requested by the state machine, and any follow-up actions that they trigger.
     async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), RoomExit> {
         loop {
+            self.room.release_held(now, &mut out);
             for edit in out.publish.drain(..) {
                 self.publications.publish(edit);
+            }
+            for update in out.renewals.drain(..) {
+                out.presence.extend(self.context.renewals.push(&self.document_client, update));
             }
             for update in out.presence.drain(..) {
                 self.publications.announce(update);

@@ -1,15 +1,18 @@
 //! Handles the replies that read-only clients send to sync step 1.
 //!
 //! A Yjs client replies with the edits that the room is missing, plus its entire delete set. A read-only
-//! client's reply therefore usually contains deletions but no new changes.
+//! client's reply therefore usually contains deletions but no new changes. It also repeats the client's
+//! pending updates, which are not edits of that client.
 
 use rustidocs_document::Document;
+use rustidocs_document::update::ready::split_ready;
 use rustidocs_document::update::{DeleteRange, Update, UpdateLimits};
 
-/// Returns true if the document already contains the whole update.
+/// Returns true if the document already contains everything that it could apply of an update.
 pub(super) fn is_already_applied(document: &Document, update: &[u8]) -> bool {
-    let Ok(echo) = Update::parse(update, UpdateLimits::MESSAGE) else { return false };
-    if echo.blocks.iter().any(|block| block.end() > document.clock(block.id.client)) {
+    let Ok(split) = split_ready(update, |client| document.clock(client)) else { return false };
+    let Ok(echo) = Update::parse(&split.ready, UpdateLimits::MESSAGE) else { return false };
+    if !echo.blocks.is_empty() {
         return false;
     }
     if echo.deletes.is_empty() {

@@ -1,8 +1,8 @@
 //! Loads data from the cluster. The whole document is read when it is opened or found to be corrupt, and the
 //! log is read when messages have been missed.
 //!
-//! A document with an empty log is loaded lazily. Clients that only open the document are served the stored
-//! state directly.
+//! A document whose log is empty or a [`tail`] is loaded lazily. Clients that only open the document are
+//! served the stored state directly.
 
 use std::sync::Arc;
 
@@ -20,19 +20,19 @@ use super::size::DocumentSize;
 use super::state::Effects;
 use super::{Context, Room};
 use crate::auth::scope::root_document;
-use crate::room::save::{external_write, load};
+use crate::room::save::load::Size;
+use crate::room::save::{external_write, load, tail};
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::MetaLookup;
 
 impl Actor {
     /// Opens a document. Subscribes before reading the state and log, so no update is missed in between.
     pub(super) async fn open(context: Arc<Context>, id: DocumentId) -> Result<Actor, RoomExit> {
-        let (options, mut holder) =
-            match external_write::ingest(&context.catalog, &context.memory, &id).await? {
-                MetaLookup::Document(meta) => (meta.options(), meta.budget_holder().map(str::to_owned)),
-                MetaLookup::Nothing => (DocumentKind::Text.into(), None),
-                MetaLookup::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
-            };
+        let (options, mut holder) = match external_write::ingest_unless_busy(&context, &id).await? {
+            MetaLookup::Document(meta) => (meta.options(), meta.budget_holder().map(str::to_owned)),
+            MetaLookup::Nothing => (DocumentKind::Text.into(), None),
+            MetaLookup::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
+        };
         let kind = options.kind;
         let root = root_document(&id);
         if root != id
@@ -41,31 +41,36 @@ impl Actor {
             holder = parent.budget_holder().map(str::to_owned);
         }
 
-        let OpenedDocument { document_client, subscription, content } =
+        let OpenedDocument { document_client, subscription, mut content } =
             DocumentClient::open(&context.client, &id).await?;
         let position = content.position;
         let covers = log_position(&content);
+        let tail_bytes = tail::merge(&context.client, &id, &mut content).await?;
         let weighed = load::measure(&context.memory, content).await?;
         let size =
             DocumentSize::new(context.memory.reserve_for(holder.as_deref()), weighed.state, weighed.log);
-        let size = size.map_err(RoomExit::Closed)?;
+        let mut size = size.map_err(RoomExit::Closed)?;
+        size.add(Size { bytes: tail_bytes, weight: 0 });
         let weight = weighed.weight();
 
         let now = Instant::now();
         let mut saving = SaveCoordinator::new(&context, covers, position);
-        if weighed.log.bytes > 0 {
+        saving.tail_bytes = tail_bytes;
+        let has_log = weighed.log.bytes > 0;
+        if has_log {
             // The log may contain updates that are not in any snapshot yet, and the service that wrote them
             // may no longer be running.
             saving.ticker.mark_dirty(now);
         }
 
         let metrics = context.metrics.clone();
-        let room = match weighed.complete_state(kind) {
+        let mut room = match weighed.complete_state(kind) {
             Some(state) => Room::from_stored(kind, state, weighed.known.clone(), size, metrics, now),
             None => {
                 Room::new(merge(&context, &id, options, weight, weighed.content).await?, size, metrics, now)
             }
         };
+        room.has_irregular_log = has_log;
         tracing::info!(weight, %position, "opened a document");
         let now = Instant::now();
         Ok(Actor {
@@ -150,6 +155,7 @@ impl Actor {
         let weight = weighed.weight();
         let document = merge(&self.context, &self.id, self.options, weight, weighed.content).await?;
         self.position = position;
+        self.room.has_irregular_log = true;
         self.room.replace(document, &mut out);
         if out.broken {
             return Err(RoomExit::Closed(CloseReason::Damaged("the document is corrupt".into())));

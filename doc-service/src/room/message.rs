@@ -5,6 +5,7 @@ use tokio::sync::oneshot;
 
 use super::participants::ParticipantId;
 use super::request::{RoomQuery, RoomRequest};
+use super::size::{Admission, Growth};
 use crate::auth::quota::QuotaPermit;
 use crate::room::save::load::EncodedDocument;
 use crate::runtime::outbox::{CloseReason, Outbox};
@@ -39,6 +40,8 @@ pub enum RoomMessage {
     Reached(oneshot::Sender<()>),
     /// Read the log, and reply once its edits are in the client outboxes.
     CatchUp(oneshot::Sender<()>),
+    /// Checks whether the edits of a batch of writes fit in the document.
+    Admit(Vec<Option<Growth>>, oneshot::Sender<Admission>),
     /// Another client has changed or removed the readable snapshot.
     SnapshotDiffers,
     /// The document was deleted: close it without saving.
@@ -53,9 +56,8 @@ impl RoomMessage {
     /// Returns true if the document must be decoded from its stored bytes to handle this message.
     pub(super) fn needs_document(&self) -> bool {
         match self {
-            RoomMessage::Request(_, request) => {
-                matches!(request, RoomRequest::Edit(_) | RoomRequest::Offline(_))
-            }
+            RoomMessage::Request(_, RoomRequest::Edit(_) | RoomRequest::Offline(_)) => true,
+            RoomMessage::Request(_, RoomRequest::SyncStatus { can_write, .. }) => *can_write,
             RoomMessage::Ask(_, RoomQuery::Missing(known), _) => !known.is_empty(),
             RoomMessage::Ask(_, RoomQuery::Echo(_), _) | RoomMessage::Revision(_) => true,
             _ => false,

@@ -6,13 +6,16 @@
 //! - [`state`]: a room's state machine, which turns events into actions. It has no socket or task.
 //! - [`participants`]: the room's clients. [`presence`]: awareness states and their owners. `echo`: replies
 //!   from read-only clients. [`in_flight`]: published edits that are not yet seen or saved.
+//! - [`held`]: edits with missing dependencies. [`sync_status`]: save confirmations for y-sweet's client.
 //! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
+//! - [`writes`]: the ordered path for writes that are not Yjs updates.
 //! - [`chunked_edit`]: splits a large edit into small ones.
 //! - [`authorship`]: the author of a client's edits.
 //! - [`request`]: client requests. `queries`: slow, whole-document requests. [`message`]: all messages to a
 //!   room.
 //! - [`lifecycle`]: opens and closes a document. [`actor`]: the task that drives the state machine.
-//! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
+//! - [`loading`]: reads from the cluster. [`publications`]: writes to it. `renewals`: delayed awareness
+//!   updates.
 //! - [`save_coordinator`]: starts saves and handles their results. [`size`]: tracks and limits the document
 //!   size. [`unlogged`]: edits that may be missing from the log.
 //!
@@ -31,6 +34,7 @@ mod actor;
 pub mod authorship;
 pub mod chunked_edit;
 mod echo;
+pub mod held;
 pub mod in_flight;
 mod lifecycle;
 mod loading;
@@ -40,18 +44,22 @@ pub mod presence;
 mod publications;
 mod queries;
 pub mod registry;
+mod renewals;
 pub mod request;
 pub mod save;
 mod save_coordinator;
 pub mod size;
 pub mod state;
+pub mod sync_status;
 pub mod unlogged;
+pub mod writes;
 
 use std::sync::Arc;
 
 pub use lifecycle::run;
 pub use message::RoomMessage;
 pub use participants::ParticipantId;
+pub use renewals::Renewals;
 pub use request::{RoomQuery, RoomRequest, ValidatedEdit};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::time::Duration;
@@ -86,6 +94,8 @@ pub struct Context {
     pub schedule: Arc<SaveSchedule>,
     /// Announces that saves have changed a document list.
     pub list_changes: ListChanges,
+    /// Publishes the awareness renewals of all rooms.
+    pub renewals: Renewals,
     /// How long a document stays open without clients or edits.
     pub idle_after: Duration,
 }

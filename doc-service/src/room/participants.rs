@@ -6,8 +6,10 @@ use bytes::Bytes;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::protocol::StateVector;
 use shared::protocol::message::split_author;
+use shared::protocol::state_vector::ClientId;
 
 use super::authorship::Authorship;
+use super::sync_status::SyncStatusQueue;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox};
 
 /// Interval between requests for the missing dependencies of a client's edits. The dependencies may arrive
@@ -40,6 +42,8 @@ pub struct Participant {
     pub sent_edits: u64,
     /// Number of the client's edits that have been saved.
     pub saved_edits: u64,
+    /// Set once a client with write access has sent a sync status. Echoes then replace its *saved* messages.
+    pub sync_status: Option<SyncStatusQueue>,
     /// Set if the client sent an edit with a missing dependency.
     pub gap: Option<ClockGap>,
     /// Estimated memory usage, in bytes, of the chunks that have yet to arrive for a large paste.
@@ -68,17 +72,25 @@ pub struct Claim {
     pub update: Bytes,
 }
 
-/// A gap in a client's edits: an edit has a missing dependency, so the room does not apply it. The client
-/// resends the edit along with its dependencies in its next reply to sync step 1.
+/// A gap in a client's edits: an edit has a missing dependency, so the room [holds](super::held) it. The
+/// dependency arrives with the client's next reply to sync step 1, or from another source.
 #[derive(Debug, Clone)]
 pub struct ClockGap {
     /// Number of edits sent before the gap. Later edits cannot be reported as saved until the gap is closed.
     pub edits_before: u64,
-    /// The state vector of the unapplied edits. The gap is only closed by a reply that contains all of these
-    /// edits.
-    pub untaken: StateVector,
+    /// The clocks that the document must reach for the held edits to be applied.
+    pub required: StateVector,
+    /// True if a held edit was dropped. Clocks do not reveal a lost deletion, so only a reply closes the gap.
+    pub needs_reply: bool,
     /// Time of the last request for the missing edits.
     pub asked_at: Instant,
+}
+
+impl ClockGap {
+    /// Returns true if the document has reached the required clocks. `known` returns its clock for a client.
+    pub fn is_filled(&self, known: impl Fn(ClientId) -> u32) -> bool {
+        self.required.iter().all(|(client, clock)| known(client) >= clock)
+    }
 }
 
 impl Participant {
@@ -139,6 +151,25 @@ impl Participants {
             }
         }
         asked
+    }
+
+    /// Keeps all current gaps open until their clients have replied to sync step 1.
+    pub fn require_replies(&mut self) {
+        for gap in self.members.values_mut().filter_map(|participant| participant.gap.as_mut()) {
+            gap.needs_reply = true;
+        }
+    }
+
+    /// Removes the gaps that the document has filled, and returns each one's client and clocks. `known`
+    /// returns the document's clock for a Yjs client.
+    pub fn take_closed_gaps(&mut self, known: impl Fn(ClientId) -> u32) -> Vec<(ParticipantId, StateVector)> {
+        let mut closed = Vec::new();
+        for (id, participant) in &mut self.members {
+            if let Some(gap) = participant.gap.take_if(|gap| !gap.needs_reply && gap.is_filled(&known)) {
+                closed.push((*id, gap.required));
+            }
+        }
+        closed
     }
 
     /// Pings a client to check that it is alive, because another connection has claimed its identity.

@@ -134,6 +134,14 @@ impl RoomPresence {
         AwarenessOutcome { publish, answer: encoded(&answer), check_alive }
     }
 
+    /// Returns true if an update only repeats one client's current state, with the next clock value.
+    pub fn is_renewal(&self, update: &[u8]) -> bool {
+        let Ok(reports) = awareness::decode(update) else { return false };
+        let [report] = &reports[..] else { return false };
+        self.awareness.state(report.client) == Some(report.state)
+            && self.awareness.clock(report.client).is_some_and(|clock| clock + 1 == report.clock)
+    }
+
     /// Lets a connection announce any number of clients.
     pub fn allow_multiple_clients(&mut self, id: ParticipantId) {
         self.speak_for_many.insert(id);

@@ -13,6 +13,13 @@ pub enum RoomRequest {
     Edit(ValidatedEdit),
     /// Sends sync step 1 to this client to request the edits that the room is missing.
     Resync,
+    /// A [sync status](super::sync_status) message. It never precedes the client's first sync step 2.
+    SyncStatus {
+        /// The whole message, which is echoed unchanged.
+        message: Bytes,
+        /// True if the client has write access.
+        can_write: bool,
+    },
     /// An awareness update.
     Presence(Bytes),
     /// A HocuspocusProvider stateless message.

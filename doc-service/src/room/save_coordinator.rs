@@ -10,7 +10,8 @@ use tracing::Instrument;
 use super::Context;
 use super::actor::{Actor, RoomExit};
 use super::state::Effects;
-use crate::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
+use crate::room::save::capture::Capture;
+use crate::room::save::job::{SaveJob, SaveOutcome, SaveRequest, StateRequirement};
 use crate::room::save::load::Size;
 use crate::room::save::ticker::Ticker;
 use crate::runtime::outbox::CloseReason;
@@ -35,6 +36,8 @@ pub(super) struct SaveCoordinator {
     doubts_log: bool,
     /// True if the final save before closing has succeeded and no save has run since.
     pub(super) has_saved_last: bool,
+    /// Size of the part of the log that is recorded as a [tail](super::save::tail), in bytes.
+    pub(super) tail_bytes: usize,
     running: Option<RunningSave>,
 }
 
@@ -44,6 +47,8 @@ struct RunningSave {
     asks: mpsc::Receiver<SaveRequest>,
     /// Size of the edits made between the last state write and the capture.
     captured: Size,
+    /// True if the document is closing.
+    is_last: bool,
 }
 
 /// Events from a running save.
@@ -66,6 +71,7 @@ impl SaveCoordinator {
             was_modified: false,
             doubts_log: false,
             has_saved_last: false,
+            tail_bytes: 0,
             running: None,
         }
     }
@@ -88,7 +94,7 @@ impl SaveCoordinator {
 
     /// Waits for the running save's next request or completion. Cancel safe.
     pub(super) async fn next(&mut self) -> SaveEvent {
-        let Some(RunningSave { job, asks, captured }) = &mut self.running else {
+        let Some(RunningSave { job, asks, captured, .. }) = &mut self.running else {
             return std::future::pending().await;
         };
         let done = tokio::select! {
@@ -112,11 +118,22 @@ impl Drop for RunningSave {
 }
 
 impl Actor {
-    /// Starts a save if one is due, or if the document is closing and has edits that are not in the stored
-    /// state yet.
+    /// Returns true if the document has edits that are in neither the stored state nor the recorded tail.
+    pub(super) fn has_new_log(&self) -> bool {
+        self.room.size.log().bytes > self.saving.tail_bytes
+    }
+
+    /// Returns true if the log is short, and can be merged into the state without loading the document.
+    fn can_keep_tail(&self) -> bool {
+        let document = &self.room.document;
+        let is_plain_text = self.options == DocumentKind::Text.into() && document.non_text_block_count() == 0;
+        let is_regular = !self.room.has_irregular_log && document.pending_updates().next().is_none();
+        is_plain_text && is_regular && self.room.size.has_short_log()
+    }
+
+    /// Starts a save if one is due, or if the document is closing and has a [new log](Self::has_new_log).
     pub(super) async fn start_save(&mut self, is_last: bool, now: Instant) -> Result<(), RoomExit> {
-        let has_log = self.room.size.log().bytes > 0;
-        if is_last && has_log && !self.saving.ticker.is_busy() {
+        if is_last && self.has_new_log() && !self.saving.ticker.is_busy() {
             self.saving.ticker.mark_dirty(now);
         }
         let starts = if is_last { self.saving.ticker.start_now(now) } else { self.saving.ticker.start(now) };
@@ -128,8 +145,8 @@ impl Actor {
         self.saving.has_saved_last = false;
         self.room.unlogged.begin_save();
         let doubts_log = std::mem::take(&mut self.saving.doubts_log);
-        let state =
-            if doubts_log || is_last { StateRequirement::Urgent } else { self.room.size.state_requirement() };
+        let is_urgent = doubts_log || (is_last && !self.can_keep_tail());
+        let state = if is_urgent { StateRequirement::Urgent } else { self.room.size.state_requirement() };
         let has_clients = !is_last && !self.room.participants.is_empty();
 
         let (room, asks) = mpsc::channel(1);
@@ -149,7 +166,7 @@ impl Actor {
             room,
         };
         let job = task::spawn(async move { (job.run().await, job) }.in_current_span());
-        self.saving.running = Some(RunningSave { job, asks, captured: Size::default() });
+        self.saving.running = Some(RunningSave { job, asks, captured: Size::default(), is_last });
         Ok(())
     }
 
@@ -164,6 +181,9 @@ impl Actor {
             SaveEvent::Done(saved, job, captured) => {
                 if let Some(job) = job {
                     self.carry_over(&job, &saved);
+                    if job.is_last && matches!(saved, SaveOutcome::Written(None)) {
+                        self.saving.tail_bytes = captured.bytes;
+                    }
                 }
                 self.end_save(saved, captured, now, out)
             }
@@ -206,7 +226,10 @@ impl Actor {
         }
         // After a lost subscription, the log may be missing edits that earlier saves found in it.
         let trusts_log = !self.saving.doubts_log && self.channel_lost_at.is_none();
-        let unlogged = if trusts_log { self.room.unlogged_edits() } else { None };
+        // The save itself may have read entries that rule out a tail. Without a list, it writes the state.
+        let is_last = self.saving.running.as_ref().is_some_and(|running| running.is_last);
+        let needs_state = is_last && !self.can_keep_tail();
+        let unlogged = if trusts_log && !needs_state { self.room.unlogged_edits() } else { None };
         if self.room.size.weight() <= memory::QUICK_BYTES_MAX {
             return Ok(Capture::from_document(&mut self.room.document, with_state, unlogged).ok());
         }
@@ -245,6 +268,7 @@ impl Actor {
                     metrics.states_total.inc();
                     self.room.size.record_measurement(state, captured, now);
                     self.room.unlogged.remove_saved();
+                    self.saving.tail_bytes = 0;
                 }
                 let is_small = self.room.size.weight() <= CHEAP_SAVE_BYTES_MAX;
                 self.saving.ticker.finish(now, is_small && self.options.kind == DocumentKind::Text);

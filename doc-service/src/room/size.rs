@@ -9,6 +9,7 @@ use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::room::save::job::StateRequirement;
 use crate::room::save::load::Size;
+use crate::room::save::tail;
 use crate::runtime::outbox::CloseReason;
 use crate::store::budgets::mib;
 use crate::store::memory::Reservation;
@@ -41,6 +42,20 @@ pub struct DocumentSize {
     asks_after: Option<Instant>,
 }
 
+/// The effect of an edit on a document's size.
+#[derive(Debug, Clone, Copy)]
+pub struct Growth {
+    /// Upper bound on the memory that the edit adds.
+    pub bytes: usize,
+    /// True if the edit inserts nothing.
+    pub only_deletes: bool,
+    /// True if the author uses a share link.
+    pub is_guest: bool,
+}
+
+/// The result of checking consecutive edits. The error has the index of the first one that does not fit.
+pub type Admission = Result<(), (usize, CloseReason)>;
+
 impl DocumentSize {
     /// Reserves memory for a document.
     ///
@@ -70,9 +85,41 @@ impl DocumentSize {
         self.log
     }
 
+    /// Returns true if the log is [short enough](tail::is_short) to keep when the document closes.
+    pub fn has_short_log(&self) -> bool {
+        tail::is_short(self.log.bytes, self.state.bytes)
+    }
+
     /// Returns the encoded size of the state and the log, in bytes.
     pub fn stored_bytes(&self) -> usize {
         self.state.bytes + self.log.bytes
+    }
+
+    /// Checks an edit against the owner's budget and the document's size limit.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of [`Self::check_budget`] or [`Self::admit`].
+    pub fn check(&mut self, growth: Growth, now: Instant) -> Result<(), CloseReason> {
+        if !growth.only_deletes {
+            self.check_budget(growth.bytes, growth.is_guest, now)?;
+        }
+        self.admit(growth.bytes, growth.only_deletes, now)
+    }
+
+    /// Checks consecutive edits that have not been applied yet. `None` stands for an edit with no effect.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first edit that does not fit together with the earlier ones.
+    pub fn check_all(&mut self, edits: &[Option<Growth>], now: Instant) -> Admission {
+        let mut bytes = 0;
+        for (index, growth) in edits.iter().enumerate() {
+            let Some(growth) = *growth else { continue };
+            bytes += growth.bytes;
+            self.check(Growth { bytes, ..growth }, now).map_err(|reason| (index, reason))?;
+        }
+        Ok(())
     }
 
     /// Checks an edit that adds at most `growth` against the owner's budget. In a document without an owner,

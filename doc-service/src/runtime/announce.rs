@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 /// Publishes a message on a cluster-wide channel. On failure, the message is lost.
-pub async fn publish(client: &Client, channel: &str, message: &Value) {
+async fn publish(client: &Client, channel: &str, message: &Value) {
     let publish = Command::new("PUBLISH").arg(channel).arg(message.to_string());
     if let Err(error) = client.call(publish).await {
-        tracing::warn!(%error, channel, "failed to publish a reply");
+        tracing::warn!(%error, channel, "failed to publish a notification");
     }
 }
 

@@ -4,6 +4,7 @@
 //! queries every node and verifies that each shard can save a write. Concurrent callers share one check, and
 //! the load is capped at two checks per second.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 use futures_util::future::join_all;
@@ -13,8 +14,8 @@ use rustidocs_runtime::client::{Address, Client, ClientError, Command, Durabilit
 use rustidocs_runtime::time::{Duration, Instant, sleep_until, timeout};
 use tokio::sync::{Notify, watch};
 
-use super::cluster_status::{self, STORE_OUTAGES_KEY};
-use super::problems;
+use super::cluster_status;
+use super::{problems, readiness};
 
 /// Timeout for querying the primaries' settings and cluster state.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
@@ -28,8 +29,32 @@ const CHECK_DISTANCE: Duration = Duration::from_millis(500);
 /// How often the settings are polled when no check has been requested.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-/// How long an object store outage stays on record if the service that reported it stops, in seconds.
+/// How long a store's outage stays on record if the service that reported it stops, in seconds.
 const STORE_OUTAGE_S: i64 = 60;
+
+/// A place outside the cluster where a service stores data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ServiceStore {
+    /// The object store.
+    Objects,
+    /// The search index.
+    Index,
+    /// The destination of scheduled backups.
+    Backups,
+}
+
+impl ServiceStore {
+    pub(super) const ALL: &[ServiceStore] = &[Self::Objects, Self::Index, Self::Backups];
+
+    /// Returns the key of the set that lists the machines on which this store is failing.
+    pub(super) fn outages_key(self) -> &'static str {
+        match self {
+            ServiceStore::Objects => "docs:store-outages",
+            ServiceStore::Index => "docs:index-outages",
+            ServiceStore::Backups => "docs:backup-outages",
+        }
+    }
+}
 
 /// Reasons why edits cannot currently be saved.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -57,6 +82,8 @@ pub struct HealthReport {
     pub shard_errors: Vec<HealthProblem>,
     /// The machines and their problems. Lists no machines if no node returned the cluster's layout.
     pub cluster: ClusterReport,
+    /// True until this machine's copies have caught up for the first time since it started.
+    pub is_catching_up: bool,
 }
 
 /// The cluster's health, as observed by this service.
@@ -64,12 +91,15 @@ pub struct HealthReport {
 pub struct Health {
     client: Client,
     asked: Notify,
+    /// This machine's name, until its copies have caught up. A later lag does not count, or load balancers
+    /// could drop all machines at once.
+    starting_machine: Mutex<Option<String>>,
     /// The result of the last check.
     checked: watch::Sender<HealthReport>,
     /// The result of the last settings check.
     looked: watch::Sender<HealthResult>,
-    /// Set while this service cannot reach the object store.
-    store_problem: Mutex<Option<Problem>>,
+    /// The stores that this service cannot use.
+    store_problems: Mutex<BTreeMap<ServiceStore, Problem>>,
 }
 
 impl Health {
@@ -79,10 +109,21 @@ impl Health {
         Health {
             client,
             asked: Notify::new(),
+            starting_machine: Mutex::default(),
             looked: watch::Sender::new(saved.clone()),
-            checked: watch::Sender::new(HealthReport { saved, shard_errors: Vec::new(), cluster }),
-            store_problem: Mutex::default(),
+            checked: watch::Sender::new(HealthReport {
+                saved,
+                shard_errors: Vec::new(),
+                cluster,
+                is_catching_up: false,
+            }),
+            store_problems: Mutex::default(),
         }
+    }
+
+    /// Makes checks report [`HealthReport::is_catching_up`] until this machine's copies are in sync.
+    pub fn expect_copies_on(&self, machine: &str) {
+        *self.starting_machine.lock() = Some(machine.to_owned());
     }
 
     /// Waits for the next check by [`Health::run`], and returns its result.
@@ -123,7 +164,7 @@ impl Health {
     /// Queries every node, and verifies that every shard can save a test write.
     pub async fn check(&self) -> HealthReport {
         let (shards, (nodes, mut cluster)) = tokio::join!(biased; self.check_shards(), self.query_nodes());
-        cluster.problems.extend(self.store_problem.lock().clone());
+        cluster.problems.extend(self.store_problems.lock().values().cloned());
         let (mut guarantees, mut shard_errors) = (Vec::new(), Vec::new());
         for (primary, result) in shards {
             match result {
@@ -138,7 +179,15 @@ impl Health {
         cluster.problems.dedup();
         let saved = guarantees.into_iter().reduce(DurabilityGuarantee::weakest);
         let saved = saved.ok_or_else(|| shard_errors.first().cloned().unwrap_or(HealthProblem::Silent));
-        HealthReport { saved, shard_errors, cluster }
+
+        let mut starting = self.starting_machine.lock();
+        let is_catching_up =
+            starting.as_ref().is_some_and(|machine| !readiness::has_caught_up(machine, &nodes));
+        // A shard that cannot save may have a new primary that this machine has yet to learn of.
+        if !is_catching_up && shard_errors.is_empty() {
+            *starting = None;
+        }
+        HealthReport { saved, shard_errors, cluster, is_catching_up }
     }
 
     /// Returns the problems that nodes and services have reported, without performing test writes.
@@ -146,19 +195,22 @@ impl Health {
         self.query_nodes().await.1.problems
     }
 
-    /// Records whether the service on this machine can reach the object store. An outage is also stored in
-    /// the cluster, so that every machine reports it.
-    pub async fn record_store_status(&self, machine: &str, is_available: bool) {
-        let problem = (!is_available).then(|| problems::store_unavailable(machine));
-        let was_available = std::mem::replace(&mut *self.store_problem.lock(), problem).is_none();
-        let command = |name| Command::new(name).key(STORE_OUTAGES_KEY);
+    /// Records whether the service on this machine can use a store. An outage is also stored in the cluster,
+    /// so that every machine reports it.
+    pub async fn record_store_status(&self, store: ServiceStore, machine: &str, is_available: bool) {
+        let previous = match is_available {
+            true => self.store_problems.lock().remove(&store),
+            false => self.store_problems.lock().insert(store, problems::store_unavailable(store, machine)),
+        };
+        let was_available = previous.is_none();
+        let command = |name| Command::new(name).key(store.outages_key());
         let commands = match (was_available, is_available) {
             (true, true) => return,
             (false, true) => vec![command("SREM").arg(machine)],
             (_, false) => vec![command("SADD").arg(machine), command("EXPIRE").int(STORE_OUTAGE_S)],
         };
-        if let Err(error) = self.client.transaction(STORE_OUTAGES_KEY, commands).await {
-            tracing::debug!(%error, "failed to share the status of the object store");
+        if let Err(error) = self.client.transaction(store.outages_key(), commands).await {
+            tracing::debug!(%error, ?store, "failed to share the status of a store");
         }
     }
 

@@ -122,7 +122,7 @@ impl SampledMetrics {
                 "0 if the cluster can survive the loss of any one machine",
                 cluster.map(|it| it.risk.is_some().into()),
             ),
-            ("last_backup_timestamp_seconds", "Time of the last complete backup", backup_s),
+            ("last_backup_timestamp_seconds", "Time of the last verified backup", backup_s),
         ] {
             let (Some(value), gauge) = (value, Gauge::<i64>::default()) else { continue };
             gauge.set(number(value));
@@ -264,7 +264,8 @@ mod tests {
     fn dashboard_and_alerts_reference_only_existing_metrics() {
         let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
         let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
-        let problems = vec![crate::runtime::problems::store_unavailable("one")];
+        let store = crate::runtime::health::ServiceStore::Objects;
+        let problems = vec![crate::runtime::problems::store_unavailable(store, "one")];
         let cluster = Some(ClusterReport {
             machines,
             risk: None,

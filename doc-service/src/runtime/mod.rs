@@ -3,6 +3,7 @@
 //! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
 //! - [`metrics`], [`log`], [`health`]: monitoring. [`cluster_status`]: the state of the cluster's machines.
 //! - `problems`: decides what is wrong, and which machine is at fault.
+//! - `readiness`: decides when a starting machine has caught up.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
 //! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: change notifications for the apps.
 //! - [`rate`]: rate limits. [`mail`]: outgoing email.
@@ -19,4 +20,5 @@ pub mod notifications;
 pub mod outbox;
 mod problems;
 pub mod rate;
+mod readiness;
 pub mod ticker;

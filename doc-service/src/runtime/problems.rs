@@ -5,19 +5,22 @@ use rustidocs_runtime::client::Address;
 use rustidocs_runtime::clock::WrongClock;
 
 use super::cluster_status::NodeStatus;
+use super::health::ServiceStore;
 
 fn problem(kind: ProblemKind, machine: &str, message: String) -> Problem {
     let advice = match kind {
         ProblemKind::NotResponding => {
-            "Start that machine and check its network. If it is permanently lost, replace it as \
-             described in docs/hosting/cluster.md."
+            "Start that machine and check its network. If it or its disk is permanently lost, replace it as \
+             described in docs/hosting/cluster.md, and run `recover` if documents stay unavailable."
         }
         ProblemKind::LogFailed => "Free up space on that machine, or replace its disk.",
         ProblemKind::DamagedSlots => "Repair the files as described in docs/hosting/backup.md.",
         ProblemKind::NotElectable => {
             "A replica that is still syncing catches up automatically. Otherwise, check its log and settings."
         }
-        ProblemKind::StoreUnavailable => "Check the mount, the network and the credentials on that machine.",
+        ProblemKind::StoreUnavailable => {
+            "Check that machine's log, free disk space, mounts, network and credentials."
+        }
         ProblemKind::NotSaving => "Fix any other problems first. If this persists, check that machine's log.",
         ProblemKind::WrongClock => "Enable NTP on that machine: `timedatectl set-ntp true`.",
     };
@@ -41,6 +44,8 @@ fn of_node(node: &NodeStatus, nodes: &[NodeStatus]) -> Option<Problem> {
         (ProblemKind::LogFailed, format!("{machine} cannot write to its disk."))
     } else if let Some(slots) = node.field("aof_damaged_slots") {
         (ProblemKind::DamagedSlots, format!("Slots {slots} on {machine} are corrupt."))
+    } else if node.number("cold_values_damaged") > Some(0) {
+        (ProblemKind::DamagedSlots, format!("Some values on {machine} are corrupt and not yet restored."))
     } else {
         let why = node.election_obstacle()?;
         let primary = nodes.iter().find(|it| node.is_replica_of(it) && it.has_slots())?;
@@ -54,9 +59,14 @@ fn of_node(node: &NodeStatus, nodes: &[NodeStatus]) -> Option<Problem> {
     Some(problem(kind, machine, message))
 }
 
-/// Describes a service that cannot reach the object store.
-pub(super) fn store_unavailable(machine: &str) -> Problem {
-    problem(ProblemKind::StoreUnavailable, machine, format!("{machine} cannot reach the object store."))
+/// Describes a service that cannot use one of its stores.
+pub(super) fn store_unavailable(store: ServiceStore, machine: &str) -> Problem {
+    let message = match store {
+        ServiceStore::Objects => format!("{machine} cannot reach the object store."),
+        ServiceStore::Index => format!("{machine} cannot write its search index."),
+        ServiceStore::Backups => format!("The scheduled backup on {machine} failed."),
+    };
+    problem(ProblemKind::StoreUnavailable, machine, message)
 }
 
 /// Describes a machine whose clock disagrees with the majority.
@@ -105,6 +115,8 @@ mod tests {
             (&[ok, None], Some((ProblemKind::NotResponding, "b"))),
             (&[ok, full], Some((ProblemKind::LogFailed, "b"))),
             (&[Some("aof_damaged_slots:0-1023"), ok], Some((ProblemKind::DamagedSlots, "a"))),
+            (&[Some("cold_values_damaged:0"), ok], None),
+            (&[ok, Some("cold_values_damaged:1")], Some((ProblemKind::DamagedSlots, "b"))),
             (&[ok, blocked], Some((ProblemKind::NotElectable, "b"))),
             (&[ok, blocked, ok], None),
         ] {

@@ -16,7 +16,12 @@ pub struct TickOrigin(pub Instant);
 impl TickOrigin {
     /// Returns the last tick that is at most `period` after `now`.
     fn aligned_deadline(self, now: Instant, period: Duration) -> Instant {
-        let (due, step) = (now + period, (period / BEATS_PER_PERIOD).as_nanos().max(1));
+        self.round_down(now + period, period)
+    }
+
+    /// Returns the last tick of timers with this period that is not after `due`.
+    pub fn round_down(self, due: Instant, period: Duration) -> Instant {
+        let step = (period / BEATS_PER_PERIOD).as_nanos().max(1);
         let late = due.saturating_duration_since(self.0).as_nanos() % step;
         due - Duration::from_nanos(u64::try_from(late).unwrap_or_default())
     }

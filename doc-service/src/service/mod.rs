@@ -88,8 +88,6 @@ pub struct Service {
     pub stranger_log: UnauthenticatedLog,
     /// Permits that limit how many files are buffered at once, so that queued files cannot exhaust memory.
     pub files: PermitPool,
-    /// Permits for reverting an author's edits, one per document.
-    pub reverts: PermitPool,
     /// Concurrency limiter for slow whole-document operations.
     pub exports: ExportLimiter,
     /// Concurrency limiter for plain text exports, which are fast.
@@ -124,6 +122,7 @@ impl Service {
             holder: rng::random_id(),
             schedule: Arc::new(SaveSchedule::new(settings.save_every, beat.0)),
             list_changes: Default::default(),
+            renewals: Default::default(),
             idle_after: settings.idle_after,
         };
         let directory = Arc::new(RoomRegistry::new(context));
@@ -148,7 +147,6 @@ impl Service {
             is_encrypted: settings.tls.is_some(),
             stranger_log: UnauthenticatedLog::default(),
             files: PermitPool::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
-            reverts: PermitPool::new(FILES_HELD_MAX, 1),
             exports: ExportLimiter::for_slow_jobs(),
             live_workbooks,
             redacted_states: RedactedStates::default(),
@@ -177,6 +175,12 @@ impl Service {
         id: &DocumentId,
         make: impl FnOnce(EncodedDocument) -> Result<T, ExportError> + Send + 'static,
     ) -> Result<T, CatalogError> {
+        // A document that is only open in the background reflects a `SET` at once, as a closed one does.
+        if self.directory.client_count(id).await == Some(0) {
+            let _ = Box::pin(external_write::ingest(self.directory.context(), id)).await;
+            self.directory.catch_up(id).await;
+        }
+
         let document = match self.directory.read(id).await {
             Some(document) => document,
             None => self.load(id).await?,
@@ -231,7 +235,7 @@ impl Service {
         if let Some(history) = &self.history {
             // Text that was just written with `SET` is not in the log yet. Logging it fails if the cluster is
             // full, but the deletion must still succeed.
-            let _ = external_write::ingest(&self.catalog, &self.memory, id).await;
+            let _ = external_write::ingest(self.directory.context(), id).await;
             Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
         } else {
@@ -282,7 +286,7 @@ impl Service {
     }
 
     async fn load(&self, id: &DocumentId) -> Result<EncodedDocument, CatalogError> {
-        let found = external_write::ingest(&self.catalog, &self.memory, id).await?;
+        let found = external_write::ingest(self.directory.context(), id).await?;
         load::load_encoded(&self.client, &self.memory, id, found).await
     }
 }

@@ -59,7 +59,7 @@ pub struct LiveWorkbooks(OnceLock<Box<dyn Fn(DocumentId, ReplicaUse) -> LiveStat
 /// Controls whether a save can open a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicaUse {
-    /// Uses only a replica that is already open.
+    /// Uses only a replica that is already open, or else the scratch copy for API writes.
     IfOpen,
     /// Opens the replica if there is capacity.
     Open,

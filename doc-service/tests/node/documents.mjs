@@ -24,6 +24,10 @@ export const documents = {
     { insert: 'Hello ' }, { insert: 'world', attributes: { bold: true, link: 'https://example.org' } },
     { insert: { image: 'a.png' } }, { insert: '\n' }
   ]),
+  // Quill, bound to the root that our own apps edit.
+  quillInContent: doc => doc.getText('content').applyDelta([
+    { insert: 'Hello ' }, { insert: 'big', attributes: { bold: true } }, { insert: { image: 'a.png' } }, { insert: ' world\n' }
+  ]),
   // Lexical: nested text types.
   lexical: doc => {
     const line = words => {

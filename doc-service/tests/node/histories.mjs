@@ -5,13 +5,15 @@
 //
 // `make` simulates a few users who edit, sync, go offline, undo and reconnect, and returns the updates that
 // they would have sent. `compare` reads a document built from those updates, and returns its differences from
-// the document that Yjs builds.
+// the document that Yjs builds. `deliver` sends the updates to running services, and `compareWith` compares
+// the document that a service returns.
 
 import readline from 'node:readline'
 import * as Y13 from 'yjs'
 import * as Y14 from '@y/y'
 import { makePeople13 } from './people13.mjs'
 import { makePeople14 } from './people14.mjs'
+import { deliver, download } from './providers/deliver.mjs'
 
 const is14 = process.argv[2] === 'y14'
 const Y = is14 ? Y14 : Y13
@@ -35,6 +37,8 @@ export class Random {
 const hex = bytes => Buffer.from(bytes).toString('hex')
 const bytes = text => new Uint8Array(Buffer.from(text, 'hex'))
 let everything = null
+// Yjs replaces an unpaired surrogate in a format or embed if the update passes through its pending queue.
+let replacesSurrogates = false
 
 /** A user's document, and the updates it would have sent. */
 class Desk {
@@ -93,6 +97,15 @@ const requests = {
     return { updates: sent.map(hex), vector: hex(Y.encodeStateVector(everything)) }
   },
 
+  deliver ({ seed, addresses, document, updates }) {
+    replacesSurrogates = true
+    return deliver(new Random(seed), addresses, document, updates.map(bytes))
+  },
+
+  async compareWith ({ address, document }) {
+    return requests.compare({ state: hex(await download(address, document)) })
+  },
+
   compare ({ state }) {
     const made = new Y.Doc()
     Y.applyUpdate(made, bytes(state))
@@ -139,6 +152,7 @@ function serialize (value) {
   if (value === undefined) return 'undefined'
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value)
+  if (typeof value === 'string' && replacesSurrogates) return JSON.stringify(Buffer.from(value).toString())
   if (value === null || typeof value !== 'object') return JSON.stringify(value)
   if (value instanceof Uint8Array) return `bytes ${hex(value)}`
   if (Array.isArray(value)) return value.map(serialize)
@@ -150,7 +164,7 @@ for await (const line of readline.createInterface({ input: process.stdin })) {
   const request = JSON.parse(line)
   let answer
   try {
-    answer = { ok: requests[request.op](request) ?? null }
+    answer = { ok: await requests[request.op](request) ?? null }
   } catch (error) {
     answer = { error: String(error.stack) }
   }

@@ -8,15 +8,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 /** The service's host name. Browsers do not treat it as a secure context. */
 export const NAME = 'docs.example'
 
-/** One-way latency. */
-const DELAY_MS = 50
-
 /** Maximum packet size when throttled, in bytes. */
 const PACKET_BYTES = 1_400
 
 export class Line {
   /** Bandwidth per connection and direction. */
   bytesPerSecond = Infinity
+  /** One-way latency. */
+  delayMs = 50
   /** Number of document WebSockets opened. */
   sockets = 0
   #isSilent = false
@@ -67,7 +66,7 @@ export class Line {
   #carry (connection, from, to, change) {
     let queue = Promise.resolve()
     const later = deliver => {
-      const delay = sleep(DELAY_MS)
+      const delay = sleep(this.delayMs)
       queue = queue.then(() => delay).then(() => connection.isDead || deliver())
     }
     from.on('data', bytes => later(async () => {

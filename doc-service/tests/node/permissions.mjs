@@ -59,7 +59,7 @@ await serve({
   async addPerson ({ invitation }) {
     await page.goto(`/#join=${invitation}`)
     await button('Sign in').click()
-    await button('Inbox').waitFor()
+    await page.getByRole('button', { name: /^Inbox/ }).waitFor()
     await page.goto('/d/plan')
     await button('Share').click()
     await addMike()

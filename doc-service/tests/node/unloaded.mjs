@@ -153,6 +153,9 @@ await serve({
     await goTo(ana, 'A2')
     await shows(ana, 'A2', '201')
     await ana.keyboard.type('scrolled')
+    // Until the input has been handled and drawn, it can still scroll the editor back into view.
+    await until('the editor has the input', async () => await editor.inputValue() === 'scrolled')
+    await ana.evaluate(() => new Promise(resolve => requestAnimationFrame(() => requestAnimationFrame(resolve))))
     await ana.locator('.grid').evaluate(grid => { grid.scrollTop = 4_500 })
     await shows(ana, 'A180', '18001')
     await disconnect()

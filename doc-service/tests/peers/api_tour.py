@@ -62,6 +62,8 @@ def text(call):
     append = {"do": "append_rich", "content": {"type": "doc", "content": [heading]}}
     call("run_commands", "team/news", body={"commands": [append]})
     equal(call("read_content", "team/news", as_="html"), "<p><strong>Hi</strong></p><h2>End</h2>")
+    call("patch_data", "team/news", body=[{"op": "add", "path": "/settings/theme", "value": "dark"}])
+    equal(call("read_data", "team/news"), {"settings": {"theme": "dark"}})
     call("list_roots", "team/news")
     call("remove_roots", "plan")
 

@@ -89,6 +89,7 @@ def edits_beside_a_user(call, services):
         comments = call("comment", plan)["data"][0]["comments"]
         equal([it["text"] for it in comments], ["Closed", "All day"])
         equal({it["author"]["name"] for it in comments}, {"Assistant"})
+        equal(call("resolve_thread", plan, thread=thread, action="reject")["thread"]["state"], "rejected")
 
         before_revert = call("revert_changes", plan, since=started_at)["undo"]
         eventually(lambda: ana("text"), text + " at noon")

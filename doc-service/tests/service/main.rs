@@ -13,6 +13,7 @@ mod api;
 mod browser;
 mod clients;
 mod content;
+mod contract;
 mod durability;
 mod operations;
 mod processes;

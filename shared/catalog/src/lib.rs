@@ -256,6 +256,9 @@ impl Catalog {
             id.lease_key(),
             id.links_key(),
             id.last_read_key(),
+            id.journal_key(),
+            id.results_key(),
+            id.base_key(),
         ];
         let delete = content
             .iter()

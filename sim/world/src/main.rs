@@ -90,7 +90,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 21] = [
+const PLANTS: [&str; 23] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",
@@ -108,6 +108,8 @@ const PLANTS: [&str; 21] = [
     "blind-snapshot-overwrite",
     "inexact-snapshot-position",
     "change-not-recorded",
+    "interrupted-write-dropped",
+    "write-out-of-turn",
     "typed-elsewhere",
     "client-not-forgotten",
     "failed-replica-blocks-saving",

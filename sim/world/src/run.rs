@@ -13,6 +13,7 @@ use turmoil::{Builder, Sim};
 
 use crate::faults::{Faults, LATENCY_MS_MAX};
 use crate::invariants::announced::Announcements;
+use crate::invariants::writes::Ledger;
 use crate::load::{CLIENTS, LATE_CLIENTS, LoadClient};
 use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{QuorumReader, READERS};
@@ -208,6 +209,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
 async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "timed out forming the cluster")??;
+    let ledger = Ledger::start(&world).await.map_err(|error| error.to_string())?;
     let announcements = Announcements::start(&world).await.map_err(|error| error.to_string())?;
     world.enter_stage(SimStage::Load);
     let liveness = spawn_local(invariants::liveness::watch(Rc::clone(&world)));
@@ -232,6 +234,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
         invariants::convergence::check_overwrite(&world).await;
     }
     spreadsheet::check(&world).await.map_err(|error| error.to_string())?;
+    ledger.check().await.map_err(|error| error.to_string())?;
     announcements.check(&world).await;
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.

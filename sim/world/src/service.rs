@@ -8,7 +8,9 @@ use doc_service::config::{AuthSettings, ServerSettings};
 use doc_service::runtime::log::LogFormat;
 use doc_service::start;
 use rustidocs_runtime::client::{Address, ClientConfig};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::sleep;
+use turmoil::net::TcpStream;
 
 use crate::trace;
 use crate::world::{PORT, World};
@@ -41,6 +43,7 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
 fn settings(world: &World) -> ServerSettings {
     ServerSettings {
         objects: None,
+        backups: None,
         tls: None,
         listen: ([0, 0, 0, 0], SERVICE_PORT).into(),
         data: None,
@@ -55,6 +58,19 @@ fn settings(world: &World) -> ServerSettings {
         // All clients on the simulated network have full access.
         auth: AuthSettings::default(),
     }
+}
+
+/// Sends an HTTP request, whose body is JSON or empty, to the service on a host. Returns the status and body.
+pub(crate) async fn request(host: &str, method: &str, path: &str, json: &str) -> Option<(u16, String)> {
+    let mut stream = TcpStream::connect((host, SERVICE_PORT)).await.ok()?;
+    let head = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n");
+    let body = format!("Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{json}", json.len());
+    stream.write_all((head + &body).as_bytes()).await.ok()?;
+
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.ok()?;
+    let (head, body) = response.split_once("\r\n\r\n")?;
+    Some((head.split(' ').nth(1)?.parse().ok()?, body.to_owned()))
 }
 
 /// The cluster client configuration for the nodes.

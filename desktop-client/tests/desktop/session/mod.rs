@@ -3,6 +3,7 @@
 //! # Layout
 //!
 //! - [`outages`]: editing offline. [`direct`]: connecting straight to the cluster. [`links`]: access and TLS.
+//! - [`json_clients`]: editing together with the examples that do not use Yjs.
 
 use clap::Parser;
 use desktop_client::command_line::{self, Defaults, DesktopArgs};
@@ -17,6 +18,7 @@ use rustidocs_sheet::{Position, SheetDocument, SheetEdit, WorkbookChange};
 use crate::backend::Backend;
 
 mod direct;
+mod json_clients;
 mod links;
 mod outages;
 

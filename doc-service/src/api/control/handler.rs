@@ -1,67 +1,115 @@
-//! Executes requests and publishes the replies.
+//! Executes requests, and reacts to the notifications from other services.
 
-use std::time::Duration;
-
+use futures_util::future::BoxFuture;
 use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_runtime::task;
 use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
-use super::request::{CommandsRequest, ControlMessage, Op};
+use super::request::{CommandsRequest, ControlEvent, ControlRequest, Op};
 use crate::auth::Claims;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery};
-use crate::replica::calls::{ApiCall, CommandEnvelope, Problem};
-use crate::runtime::announce::publish;
+use crate::replica::calls::{ApiCall, CallResponse, CommandEnvelope, Problem, inbox};
+use crate::room::writes::{Answer, Origin};
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, NewDocument, validate_workspace};
 use crate::store::paging::PageQuery;
 use crate::store::search::SearchCriteria;
 
-/// Lifetime of a claim on a request. The first service instance to claim it handles it.
-const CLAIM_TTL: Duration = Duration::from_secs(10);
-
-/// Executes a request and publishes the reply, provided that this instance is the first to claim the request.
-pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
-    let service = replicas.service();
-    let (id, reply, op) = match message {
-        ControlMessage::Nothing => return,
-        ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
-        ControlMessage::Deleted(document) => {
-            if let Ok(document) = document.parse() {
-                service.directory.close_deleted(&document).await;
-            }
-            return;
-        }
-        ControlMessage::Links(change) => return service.auth.handle_permission_change(change),
-        ControlMessage::Request { id, reply, op } => (id, reply, op.map_err(Problem::invalid)),
-    };
-    if !try_claim(service, &id).await {
-        return;
-    }
-    let answer = match async { execute(replicas, op?).await }.await {
-        Ok(value) => json!({ "id": id, "ok": value }),
-        Err(problem) => json!({ "id": id, "error": problem.details() }),
-    };
-    publish(&service.client, reply.as_deref().unwrap_or(CONTROL_CHANNEL), &answer).await;
+/// Executes requests in order. Consecutive edits do not wait for each other, so they can share a batch.
+pub struct Pipeline<'a> {
+    replicas: &'a Replicas,
+    ready: Vec<Answer>,
+    /// The answers that follow those in `ready`.
+    pending: Vec<BoxFuture<'static, Answer>>,
 }
 
-async fn try_claim(service: &Service, id: &str) -> bool {
-    match service.client.claim(&format!("docs:control:request:{id}"), CLAIM_TTL).await {
-        Ok(ours) => ours,
-        // While the cluster is out of memory, no service can claim the request, so all of them handle it.
-        // Otherwise it would be impossible to delete documents in this state.
-        Err(error) if error.is_out_of_memory() => true,
-        Err(error) => {
-            tracing::warn!(%error, request = id, "failed to claim a request");
-            false
+impl<'a> Pipeline<'a> {
+    /// Creates an empty pipeline.
+    pub fn new(replicas: &'a Replicas) -> Pipeline<'a> {
+        Pipeline { replicas, ready: Vec::new(), pending: Vec::new() }
+    }
+
+    /// Starts the next request.
+    pub async fn push(&mut self, request: ControlRequest) {
+        let ControlRequest { sender, op, .. } = request;
+        match op {
+            Err(problem) => self.push_answer(sender.answer(Err(problem))),
+            Ok(Op::Commands(commands)) => {
+                let submitted = submit(self.replicas, commands, sender.id.clone()).await;
+                self.pending.push(Box::pin(async move {
+                    let result = async { submitted?.await.map(CallResponse::into_message) }.await;
+                    sender.answer(result)
+                }));
+            }
+            Ok(op) => {
+                self.wait_for_pending().await;
+                self.ready.push(sender.answer(Box::pin(execute(self.replicas, op)).await));
+            }
         }
     }
+
+    /// Adds the answer to a request that is not executed.
+    pub fn push_answer(&mut self, answer: Answer) {
+        self.pending.push(Box::pin(std::future::ready(answer)));
+    }
+
+    /// Removes and returns the first answers, as far as they are known.
+    pub fn take_ready(&mut self) -> Vec<Answer> {
+        std::mem::take(&mut self.ready)
+    }
+
+    /// Returns the remaining answers.
+    pub async fn finish(mut self) -> Vec<Answer> {
+        self.wait_for_pending().await;
+        self.ready
+    }
+
+    async fn wait_for_pending(&mut self) {
+        for answer in std::mem::take(&mut self.pending) {
+            self.ready.push(answer.await);
+        }
+    }
+}
+
+/// Reacts to a notification from a service, without waiting.
+pub fn handle_event(replicas: &Replicas, event: ControlEvent) {
+    let service = replicas.service().clone();
+    match event {
+        ControlEvent::Webhooks => service.catalog.webhooks.reload(),
+        ControlEvent::Links(change) => service.auth.handle_permission_change(change),
+        ControlEvent::Deleted(id) => {
+            task::spawn(async move {
+                service.directory.close_deleted(&id).await;
+                inbox::remove_if_empty(&service.client, &id).await;
+            });
+        }
+    }
+}
+
+/// Anyone with access to the channel has full permissions.
+fn unrestricted() -> Claims {
+    Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() }
+}
+
+/// Queues an edit, and returns the future for its result.
+async fn submit(
+    replicas: &Replicas,
+    request: CommandsRequest,
+    request_id: Value,
+) -> Result<BoxFuture<'static, Result<CallResponse, Problem>>, Problem> {
+    let CommandsRequest { document, name, envelope } = request;
+    let mut call = CommandEnvelope::parse(envelope.into())?.into_call(&unrestricted())?;
+    call.options.author.name = name.map(|name| Collaborator::new(&name, None).name);
+    call.options.origin = Origin::Redis;
+    call.options.request = Some(request_id).filter(|id| !id.is_null());
+    Ok(Box::pin(replicas.submit(&document_id(&document)?, call).await?))
 }
 
 async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
-    // Anyone with cluster access has full permissions.
     let service = replicas.service();
-    let everybody = Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() };
+    let everybody = unrestricted();
     let read = async |document: String, locale: Option<String>, read| {
         let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(read))?;
         Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
@@ -111,11 +159,7 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
             let page = PageQuery::new(limit, cursor).within(&document);
             read(document, locale, ReadOp::Records(table, RecordQuery { filter, page, rendering })).await
         }
-        Op::Commands(CommandsRequest { document, name, envelope }) => {
-            let mut call = CommandEnvelope::parse(envelope.into())?.into_call(&everybody)?;
-            call.options.author.name = name.map(|name| Collaborator::new(&name, None).name);
-            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
-        }
+        Op::Commands(request) => Ok(submit(replicas, request, Value::Null).await?.await?.into_message()),
     }
 }
 

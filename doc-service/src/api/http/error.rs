@@ -72,6 +72,12 @@ impl HttpError {
         HttpError::new(ErrorCode::Unavailable, message)
     }
 
+    /// Adjusts the error's pointer, if the request's body was only this part of what the call received.
+    pub(super) fn relative_to(mut self, part: &str) -> HttpError {
+        self.0.pointer = self.0.pointer.and_then(|pointer| Some(pointer.strip_prefix(part)?.to_owned()));
+        self
+    }
+
     /// Converts the error to the reason for closing a WebSocket.
     pub fn into_close_reason(self) -> CloseReason {
         self.0.into_close_reason()

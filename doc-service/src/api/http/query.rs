@@ -1,8 +1,8 @@
 //! Query strings. Unknown, repeated or invalid parameters are rejected, because the request would otherwise
 //! not do what the caller intended.
 //!
-//! Only the web app and its assets accept arbitrary query strings, since email and chat apps append their own
-//! parameters to links.
+//! There are two exceptions. The web app and its assets accept arbitrary query strings, since email and chat
+//! apps append their own parameters to links. The Yjs sockets ignore unknown parameters, which providers add.
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;

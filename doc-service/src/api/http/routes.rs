@@ -16,8 +16,8 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter, UtoipaMethodRouterE
 use utoipa_axum::routes;
 
 use super::documents::{
-    self, commands, comments, conflicts, content, events, excerpts, images, imports, records, references,
-    revisions, roots, shortcuts, text_files, trash, values, view,
+    self, commands, comments, conflicts, content, data, events, excerpts, images, imports, records,
+    references, revisions, roots, shortcuts, text_files, trash, values, view,
 };
 use super::layers::policy::{self, Policy};
 use super::layers::{logging, origin};
@@ -124,6 +124,7 @@ fn content_routes() -> Routes {
         (routes!(content::read), DEFAULT.slow()),
         (routes!(content::write), UPLOAD.conditional()),
         (routes!(commands::run), EDIT),
+        (routes!(data::read, data::patch), EDIT),
         (routes!(values::read, values::write), EDIT),
         (routes!(records::list_tables), DEFAULT),
         (routes!(records::list, records::add, records::upsert, records::update, records::delete), EDIT),

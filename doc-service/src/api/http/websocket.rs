@@ -21,7 +21,7 @@ use tracing::Instrument;
 use super::caller::{PROTOCOL, bearer_token};
 use super::documents::DocumentPath;
 use super::query::Switch;
-use super::{EmptyQuery, HttpError, HttpResult, PathParam, QueryParams};
+use super::{HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -35,9 +35,9 @@ const READ_BUFFER_BYTES: usize = 512;
 /// Number of bytes to collect before writing.
 const WRITE_BUFFER_BYTES: usize = 16 * 1024;
 
-/// Query parameters.
+/// Query parameters. Unknown ones are ignored, because Yjs providers and apps add their own.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub struct JoinQuery {
     /// `saved=1`: report which of the client's edits are saved.
     saved: Switch,
@@ -94,25 +94,22 @@ pub async fn upgrade(
     }))
 }
 
-/// Upgrades a HocuspocusProvider request. Document names and tokens arrive in messages.
+/// Upgrades a HocuspocusProvider request. Document names and tokens arrive in messages, so the query is
+/// ignored.
 ///
 /// # Errors
 ///
-/// Fails if the request is malformed or is not a WebSocket upgrade.
+/// Fails if the request is not a WebSocket upgrade.
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    query: Result<EmptyQuery, HttpError>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> HttpResult {
     let Ok(upgrade) = upgrade else {
         return Err(HttpError::upgrade_required("this endpoint requires a HocuspocusProvider client"));
     };
-    Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
-        match query {
-            Ok(_) => hocuspocus::serve(socket, incoming, service).await,
-            Err(error) => reject_socket(socket, &service, error).await,
-        }
+    Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| {
+        hocuspocus::serve(socket, incoming, service)
     }))
 }
 

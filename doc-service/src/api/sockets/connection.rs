@@ -18,11 +18,12 @@ use shared::protocol::{InvalidMessage, Message, StateVector};
 
 use super::identity;
 use crate::auth::{Identity, Permissions};
+use crate::room::sync_status::{SYNC_STATUS_BYTES_MAX, is_sync_status};
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit, presence};
-use crate::runtime::outbox::CloseReason;
+use crate::runtime::outbox::{CloseReason, keepalive_message};
 use crate::runtime::rate::RateLimiter;
 
-/// Interval between calls to [`ConnectionState::tick`].
+/// Maximum time by which a call to [`ConnectionState::tick`] may be late.
 pub const TICK_EVERY: Duration = Duration::from_secs(5);
 
 /// Idle time before a client is pinged.
@@ -77,6 +78,11 @@ pub struct ConnectionState {
     reassured_at: Instant,
     /// Whether the client has been notified of dropped messages.
     is_notified: bool,
+    /// Whether the client has replied to sync step 1.
+    has_replied: bool,
+    /// The last sync status before that reply. It also covers the offline edits in the reply, so it must
+    /// follow them.
+    early_status: Option<RoomRequest>,
 }
 
 impl ConnectionState {
@@ -91,6 +97,8 @@ impl ConnectionState {
             pinged: false,
             reassured_at: now,
             is_notified: false,
+            has_replied: false,
+            early_status: None,
         }
     }
 
@@ -98,6 +106,9 @@ impl ConnectionState {
     pub fn on_binary(&mut self, frame: &Bytes, now: Instant, out: &mut impl FnMut(Output)) {
         self.record_activity(now);
         match self.request(frame) {
+            Ok(Some(Output::Room(status @ RoomRequest::SyncStatus { .. }))) if !self.has_replied => {
+                self.early_status = Some(status);
+            }
             Ok(Some(output)) => {
                 if matches!(output, Output::Ask(_)) && now < self.asks_after {
                     out(Output::Wait(self.asks_after - now));
@@ -111,6 +122,12 @@ impl ConnectionState {
             }
             Err(Rejection::Message(_)) => {}
             Err(Rejection::Client(reason)) => return out(Output::Close(reason)),
+        }
+        if !self.has_replied && matches!(Message::decode_unbounded(frame), Ok(Message::SyncStep2(_))) {
+            self.has_replied = true;
+            if let Some(status) = self.early_status.take() {
+                out(Output::Room(status));
+            }
         }
         if let Some(time) = self.rate.take(now) {
             // A client that always has input queued starves the timer, but still needs keepalives.
@@ -130,7 +147,19 @@ impl ConnectionState {
         self.pinged = false;
     }
 
-    /// Checks timeouts. The driver calls this every [`TICK_EVERY`].
+    /// Records that the client was sent a message, which makes a keepalive unnecessary for a while.
+    pub fn record_sent(&mut self, at: Instant) {
+        self.reassured_at = self.reassured_at.max(at);
+    }
+
+    /// Returns the time by which [`Self::tick`] must be called. It is as late as possible, so that it is
+    /// never reached while clients exchange awareness renewals.
+    pub fn next_tick(&self) -> Instant {
+        let silence = if self.pinged { IDLE_AFTER } else { PING_AFTER };
+        (self.last_received_at + silence).min(self.reassured_at + REASSURE_EVERY) + TICK_EVERY
+    }
+
+    /// Checks timeouts. The driver calls this every [`TICK_EVERY`], or by [`Self::next_tick`].
     pub fn tick(&mut self, now: Instant, out: &mut impl FnMut(Output)) {
         let silent = now.saturating_duration_since(self.last_received_at);
         if silent >= IDLE_AFTER {
@@ -147,6 +176,9 @@ impl ConnectionState {
     }
 
     fn request(&self, frame: &Bytes) -> Result<Option<Output>, Rejection> {
+        if is_sync_status(frame) {
+            return self.sync_status(frame).map(|status| Some(Output::Room(status)));
+        }
         let request = match Message::decode_unbounded(frame) {
             Ok(Message::SyncStep1(vector)) => {
                 let known = StateVector::decode(vector).map_err(|bad| Rejection::client_error(&bad))?;
@@ -211,14 +243,19 @@ impl ConnectionState {
         Ok(Some(ValidatedEdit { update, saves, weight_behind: 0 }))
     }
 
+    fn sync_status(&self, frame: &[u8]) -> Result<RoomRequest, Rejection> {
+        if frame.len() > SYNC_STATUS_BYTES_MAX {
+            return Err(Rejection::Message(format!("the sync status exceeds {SYNC_STATUS_BYTES_MAX} bytes")));
+        }
+        Ok(RoomRequest::SyncStatus {
+            message: Bytes::copy_from_slice(frame),
+            can_write: self.permissions.write,
+        })
+    }
+
     fn check_permission(&self) -> Result<(), Rejection> {
         if self.permissions.write { Ok(()) } else { Err(Rejection::Client(CloseReason::ReadOnly)) }
     }
-}
-
-/// Returns a no-op message, which is an awareness update with no entries.
-pub(super) fn keepalive_message() -> Bytes {
-    Message::Awareness(&[0]).encode().into()
 }
 
 /// Scope of a rejection.
@@ -306,6 +343,22 @@ mod tests {
             outputs(Permissions { write: false }, &Message::Update(LETTER).encode()),
             [Output::Close(CloseReason::ReadOnly)]
         );
+    }
+
+    #[test]
+    fn sync_status_follows_the_reply_with_the_offline_edits() {
+        let now = Instant::now();
+        let mut connection = ConnectionState::new(WRITER, None, now);
+        let mut seen = Vec::new();
+        // Version 128 is not valid UTF-8, so it cannot be decoded as an `Access` message.
+        let status = Bytes::from_static(&[102, 2, 128, 1]);
+        connection.on_binary(&status, now, &mut |output| seen.push(output));
+        assert_eq!(seen, []);
+
+        let reply = Message::SyncStep2(LETTER).encode().into();
+        connection.on_binary(&reply, now, &mut |output| seen.push(output));
+        assert!(matches!(seen[0], Output::Room(RoomRequest::Offline(_))));
+        assert_eq!(seen[1..], [Output::Room(RoomRequest::SyncStatus { message: status, can_write: true })]);
     }
 
     #[test]
@@ -397,6 +450,27 @@ mod tests {
         assert_eq!(reassured, [15, 30, 45]);
         seen.retain(|(_, output)| !matches!(output, Output::Send(_)));
         assert_eq!(seen, [(20, Output::Ping), (60, Output::Close(CloseReason::Idle))]);
+    }
+
+    #[test]
+    fn connection_needs_no_tick_while_renewals_flow_both_ways() {
+        let start = Instant::now();
+        let mut connection = ConnectionState::new(WRITER, None, start);
+        for second in (18..=90).step_by(18) {
+            let now = start + Duration::from_secs(second);
+            assert!(now < connection.next_tick());
+            connection.record_activity(now);
+            connection.record_sent(now);
+        }
+
+        let mut seen = Vec::new();
+        while !matches!(seen.last(), Some((_, Output::Close(_)))) {
+            let now = connection.next_tick();
+            connection.tick(now, &mut |output| seen.push(((now - start).as_secs() - 90, output)));
+        }
+        let keepalive = |second| (second, Output::Send(keepalive_message()));
+        let closed = (60, Output::Close(CloseReason::Idle));
+        assert_eq!(seen, [(20, Output::Ping), keepalive(20), keepalive(40), closed]);
     }
 
     #[test]

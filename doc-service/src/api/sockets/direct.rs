@@ -8,6 +8,7 @@ use std::task::{Context, Poll, Waker, ready};
 use bytes::{Buf, Bytes};
 use parking_lot::Mutex;
 use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::Instant;
 use shared::protocol::heartbeat::PART_BYTES_MAX;
 use tokio::io::AsyncWrite;
 use tokio::sync::watch;
@@ -33,6 +34,8 @@ pub(super) struct SharedSocket {
     task: Waker,
     /// The part of a direct write that did not fit in the socket. It must be sent before anything else.
     backlog: Bytes,
+    /// The time of the last direct write.
+    written_at: Option<Instant>,
 }
 
 impl SharedSocket {
@@ -42,6 +45,7 @@ impl SharedSocket {
             is_busy: false,
             task: Waker::noop().clone(),
             backlog: Bytes::new(),
+            written_at: None,
         }
     }
 
@@ -65,12 +69,18 @@ impl SharedSocket {
         let Some(stream) = self.stream.as_ref().filter(|_| is_idle) else { return false };
         // The client's task reports any error when it retries.
         let written = stream.try_write(&frames).unwrap_or(0);
+        self.written_at = Some(Instant::now());
         if written < frames.len() {
             self.backlog = Bytes::from(frames).slice(written..);
             self.task.wake_by_ref();
         }
         true
     }
+}
+
+/// Returns the time at which a room last wrote straight to a client's socket.
+pub(super) fn last_write(incoming: &InboundLimiter) -> Option<Instant> {
+    incoming.socket.get()?.upgrade()?.lock().written_at
 }
 
 /// Sends whatever direct writes leave unsent. Returns if the connection fails.

@@ -10,7 +10,7 @@
 //! - [`connection`]: the per-client state machine, which turns frames into actions. `identity`: user names in
 //!   awareness states.
 //! - [`hocuspocus`]: HocuspocusProvider clients.
-//! - [`sheet`]: serves the web app's spreadsheet view.
+//! - [`sheet`]: serves the web app's spreadsheet view. `json`: serves API clients, with events and commands.
 //! - `redactor`: withholds deleted content from readers.
 
 pub mod admission;
@@ -21,6 +21,7 @@ pub mod heartbeat;
 pub mod hocuspocus;
 mod identity;
 pub mod incoming;
+pub(crate) mod json;
 mod linger;
 pub mod listener;
 mod redactor;

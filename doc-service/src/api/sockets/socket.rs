@@ -18,8 +18,8 @@ use shared::protocol;
 use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
-use super::connection::{ConnectionState, Output, TICK_EVERY, keepalive_message};
-use super::direct::{DirectWebSocket, finish_writes};
+use super::connection::{ConnectionState, Output, TICK_EVERY};
+use super::direct::{self, DirectWebSocket, finish_writes};
 use super::heartbeat::HeartbeatMode;
 use super::incoming::{self, InboundLimiter};
 use super::redactor::Redactor;
@@ -27,7 +27,7 @@ use crate::auth::{AccessRole, Authorization};
 use crate::room::RoomRequest;
 use crate::room::registry::Membership;
 use crate::runtime::metrics::Metrics;
-use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
+use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction, keepalive_message};
 use crate::service::Service;
 
 /// Timeout for the client's reply to a close frame.
@@ -111,18 +111,21 @@ pub async fn serve(
         reason = read(&service, incoming, &outbox, &member, &mut stream, &authorization) => reason,
     };
 
+    let Some(reason) = reason else {
+        // The outbox stays open, because the room would otherwise discard the client's last edits.
+        drop((sink, stream));
+        member.leave(Some(permit)).await;
+        service.metrics.clients.dec();
+        return tracing::debug!("client disconnected");
+    };
+
     // Stops direct writes, which must not outlast the client's access.
     outbox.close(CloseReason::GoingAway);
     member.leave(Some(permit)).await;
     service.metrics.clients.dec();
-    match reason {
-        Some(reason) => {
-            record_close(&service.metrics, &reason);
-            tracing::info!(code = reason.code(), %reason, "disconnected a client");
-            close_gracefully(sink, stream, came_at, &reason).await;
-        }
-        None => tracing::debug!("client disconnected"),
-    }
+    record_close(&service.metrics, &reason);
+    tracing::info!(code = reason.code(), %reason, "disconnected a client");
+    close_gracefully(sink, stream, came_at, &reason).await;
 }
 
 /// Disconnects a client that requested a nonexistent resource, and includes the reason in the close frame.
@@ -177,13 +180,17 @@ async fn read(
 ) -> Option<CloseReason> {
     let identity = authorization.claims().identity.clone();
     let mut connection = ConnectionState::new(authorization.permissions(), identity, Instant::now());
-    let mut ticks = service.beat.interval(TICK_EVERY);
+    let mut timer = pin!(sleep_until(connection.next_tick()));
     let mut outputs = Vec::new();
     // Holds the last large frame until the next read starts. Otherwise the WebSocket would reuse the large
     // buffer and never free it.
     let mut _long_frame = Bytes::new();
     incoming.mark_handled();
     loop {
+        let tick_at = service.beat.round_down(connection.next_tick(), TICK_EVERY);
+        if tick_at != timer.deadline() {
+            timer.as_mut().reset(tick_at);
+        }
         let is_message = tokio::select! {
             biased;
             frame = stream.next() => match frame {
@@ -192,7 +199,13 @@ async fn read(
                 Some(Ok(frame)) => {
                     let now = Instant::now();
                     connection.permissions = authorization.permissions();
+                    // This frame's bytes must not count as activity again at the next tick.
+                    incoming.has_activity();
+                    record_sent(&mut connection, incoming);
                     match frame {
+                        Message::Binary(frame) if frame.starts_with(b"{\"") => {
+                            return Some(CloseReason::NotBinary);
+                        }
                         Message::Binary(frame) => {
                             service.metrics.received_bytes_total.inc_by(frame.len() as u64);
                             connection.on_binary(&frame, now, &mut |output| outputs.push(output));
@@ -209,12 +222,13 @@ async fn read(
                     true
                 }
             },
-            _ = ticks.tick() => {
+            () = &mut timer => {
                 _long_frame = Bytes::new();
                 let now = Instant::now();
                 if incoming.has_activity() {
                     connection.record_activity(now);
                 }
+                record_sent(&mut connection, incoming);
                 connection.tick(now, &mut |output| outputs.push(output));
                 false
             }
@@ -227,6 +241,12 @@ async fn read(
         if is_message {
             incoming.mark_handled();
         }
+    }
+}
+
+fn record_sent(connection: &mut ConnectionState, incoming: &InboundLimiter) {
+    if let Some(at) = direct::last_write(incoming) {
+        connection.record_sent(at);
     }
 }
 

@@ -1,5 +1,7 @@
 //! Comment operations on a replica: creating anchors, resolving them, and applying suggestions.
 
+use std::ops::Range;
+
 use rustidocs_document::TextDocument;
 use rustidocs_editor::address::resolve_embedded;
 use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
@@ -86,11 +88,24 @@ pub(super) fn replace(
 ) -> Result<Vec<Vec<u8>>, Problem> {
     let view = rich_view(document)?;
     let locator = Locator::with_view(document, view.as_ref());
-    let range = locator.range(anchor).filter(|range| anchor.matches_at(locator.text(), range));
+    let range = locator.range(anchor).filter(|range| {
+        anchor.matches_at(locator.text(), range) && !is_part_of_longer_word(&locator, anchor, range)
+    });
     let range = range.ok_or_else(|| {
         let text =
             "the text has changed since this suggestion was made: reject it, or edit the text manually";
         Problem::new(ErrorCode::SuggestionOutdated, text)
     })?;
     Ok(text::replace(document, view.as_ref(), &[range], &with)?)
+}
+
+/// Returns true if a user has continued the first or the last quoted word, as from `100` to `1000`.
+fn is_part_of_longer_word(locator: &Locator<'_>, anchor: &TextAnchor, range: &Range<usize>) -> bool {
+    let are_joined = |left: &str, right: &str| {
+        left.ends_with(char::is_alphanumeric) && right.starts_with(char::is_alphanumeric)
+    };
+    let before = locator.text().slice(range.start.saturating_sub(1)..range.start);
+    let after = locator.text().slice(range.end..range.end + 1);
+    are_joined(&before, &anchor.quote) && !are_joined(&anchor.before, &anchor.quote)
+        || are_joined(&anchor.quote, &after) && !are_joined(&anchor.quote, &anchor.after)
 }

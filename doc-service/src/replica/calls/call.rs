@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
@@ -15,9 +16,16 @@ use sha1::{Digest, Sha1};
 use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
 
 use super::Problem;
+use super::rebase::ViewedEdit;
 use super::revision::Revision;
 use crate::auth::Claims;
+use crate::room::request::NOTHING;
+use crate::room::writes::{Edit, EditSource, Origin};
+use crate::store::history::versions::{Marker, RevertedEdits};
 use crate::store::paging::PageQuery;
+
+/// Display name for an API client whose token does not include a name.
+const NAMELESS: &str = "API client";
 
 /// A request from an API client.
 #[derive(Debug, Clone)]
@@ -43,6 +51,32 @@ pub struct CallOptions {
     pub if_match: Option<Vec<Revision>>,
     /// Makes a write safe to retry.
     pub idempotency: Option<Idempotency>,
+    /// The revision that the client has read. Edits made since then are kept, or else the write fails.
+    pub base: Option<Base>,
+    /// The transport that the call came through.
+    pub origin: Origin,
+    /// The `id` of the JSON message, which lets its sender recognize the resulting event.
+    pub request: Option<Value>,
+    /// The state that a WebSocket client is known to have. It limits the offsets allowed without a base.
+    pub view: Option<ViewedEdit>,
+    /// The edits that a restore or a revert undoes. They are recorded in the history along with its edit.
+    pub undone: Option<RevertedEdits>,
+}
+
+/// The revision that a write is based on.
+#[derive(Debug, Clone)]
+pub struct Base {
+    /// The revision.
+    pub revision: Revision,
+    /// The plain text at that revision, if it is known.
+    pub(super) text: Option<String>,
+}
+
+/// A call that is known to be a write.
+#[derive(Debug)]
+pub(super) struct WriteRequest {
+    pub(super) options: CallOptions,
+    pub(super) op: WriteOp,
 }
 
 /// A client-chosen idempotency key.
@@ -78,6 +112,8 @@ pub enum ReadOp {
     Records(String, RecordQuery),
     /// The rich text in this root, in the first supported format.
     Root(Vec<Format>, String),
+    /// The root types that are maps or arrays.
+    Data,
     /// The unresolved conflicts.
     Conflicts(PageQuery),
     /// The chart list. Chart URLs use this document id.
@@ -107,8 +143,6 @@ pub enum WriteOp {
     Text {
         /// The new text.
         text: String,
-        /// The revision that the client read. Edits made since then are kept.
-        base: Option<Revision>,
         /// The format of the text. HTML and JSON are always rich text.
         format: Format,
         /// The rich text to replace.
@@ -118,8 +152,8 @@ pub enum WriteOp {
     Content(Format, Bytes, Option<String>),
     /// Restores the content of an earlier document state.
     Restore(Bytes),
-    /// Applies an update that reverts a user's edits.
-    Revert(Bytes),
+    /// Reverts the edits in [`CallOptions::undone`]. The update is filled in once the write has the turn.
+    Revert(Option<Bytes>),
     /// Replaces anchored text with a suggestion.
     Suggestion(Box<TextAnchor>, String),
 }
@@ -168,6 +202,7 @@ impl ApiCall {
             holder: claims.user_key(),
             budget: claims.holder(),
             locale: locale(locale_name)?,
+            origin: Origin::Http,
             ..CallOptions::default()
         };
         Ok(ApiCall { task, options })
@@ -175,34 +210,84 @@ impl ApiCall {
 }
 
 impl WriteOp {
-    /// Returns true if the write must not overlap with a similar one on another service. Two texts would be
-    /// merged by characters, two upserts would add the same record, and two new rows would both continue the
-    /// same running balance.
-    pub(super) fn is_exclusive(&self) -> bool {
-        const COMMANDS: [&str; 6] = [
-            "append_rows",
-            "add_records",
-            "upsert_records",
-            "delete_records",
-            "append_rich",
-            "replace_block",
-        ];
-        matches!(self, WriteOp::Text { .. }) || self.has_command(|name| COMMANDS.contains(&name))
+    /// Returns true if the write consists of editor commands.
+    pub(super) fn is_commands(&self) -> bool {
+        matches!(self, WriteOp::Commands(_) | WriteOp::Command(_) | WriteOp::Values(..))
     }
 
-    /// Returns true if the write must see every edit that has been saved.
-    pub(super) fn needs_latest(&self) -> bool {
-        self.is_exclusive() || self.has_command(|name| name == "update_records")
+    /// Returns true if the write takes time in proportion to the document, so it needs a work permit.
+    pub(super) fn is_slow(&self) -> bool {
+        matches!(
+            self,
+            WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..)
+                | WriteOp::Restore(_)
+                | WriteOp::Revert(_)
+        )
+    }
+}
+
+impl WriteRequest {
+    /// Returns the reason to keep the current content as a version, if the write replaces it.
+    pub(super) fn version_reason(&self) -> Option<HistoryReason> {
+        match self.op {
+            WriteOp::Content(..) => Some(HistoryReason::BeforeImport),
+            WriteOp::Text { .. } if self.options.base.is_none() => Some(HistoryReason::BeforeImport),
+            WriteOp::Restore(_) | WriteOp::Revert(_) => Some(HistoryReason::BeforeRestore),
+            _ => None,
+        }
     }
 
-    fn has_command(&self, is_wanted: fn(&str) -> bool) -> bool {
-        let commands = match self {
-            WriteOp::Command(command) => std::slice::from_ref(command),
-            WriteOp::Commands(commands) => commands.as_slice(),
-            _ => &[],
+    /// Returns the log entry that tells later reverts which deletions this write has undone.
+    pub(super) fn undo_marker(&self) -> Option<Edit> {
+        let undone = Some(self.options.undone.clone()?);
+        let marker = Marker { undone, author: self.source().author, ..Marker::default() };
+        Some(Edit { update: Bytes::from_static(NOTHING), source: serde_json::to_vec(&marker).ok()?.into() })
+    }
+
+    /// Returns the source that is attached to the write's edit.
+    pub(super) fn source(&self) -> EditSource {
+        let origin = match self.op {
+            WriteOp::Suggestion(..) => Origin::Suggestion,
+            WriteOp::Restore(_) => Origin::Restore,
+            WriteOp::Revert(_) => Origin::Revert,
+            _ => self.options.origin,
         };
-        commands.iter().filter_map(|command| command["do"].as_str()).any(is_wanted)
+        let author = named_author(self.options.author.clone());
+        EditSource { author, origin, request: self.options.request.clone(), revisions: None }
     }
+}
+
+impl TryFrom<ApiCall> for WriteRequest {
+    type Error = Problem;
+
+    fn try_from(ApiCall { task, options }: ApiCall) -> Result<WriteRequest, Problem> {
+        match task {
+            ApiTask::Write(op) => Ok(WriteRequest { options, op }),
+            ApiTask::Read(_) | ApiTask::Visit => Err(Problem::invalid("expected an edit")),
+        }
+    }
+}
+
+impl Base {
+    /// Names a revision whose content has not been looked up yet.
+    pub fn new(revision: Revision) -> Base {
+        Base { revision, text: None }
+    }
+
+    /// Returns the plain text at this revision.
+    pub(super) fn text(&self) -> Result<&str, Problem> {
+        self.text.as_deref().ok_or_else(Problem::unknown_base)
+    }
+
+    /// Returns the hash of this revision, unless it is an unknown position in the history.
+    pub(super) fn hash(&self) -> Option<u64> {
+        if let Revision::State(hash) = self.revision { Some(hash) } else { None }
+    }
+}
+
+/// Returns the author that a token's API writes are attributed to, who always has a name.
+pub fn named_author(author: Author) -> Author {
+    Author { name: author.name.or(author.id.clone()).or(Some(NAMELESS.to_owned())), ..author }
 }
 
 impl CallOptions {

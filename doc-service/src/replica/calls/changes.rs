@@ -83,29 +83,35 @@ pub async fn diff_versions(
     task::spawn_blocking(compare).await.map_err(Problem::corrupt)?
 }
 
-/// Returns an update that reverts an author's edits after a position, preserving everyone else's.
+/// Returns an update that reverts an author's edits after a position, preserving everyone else's. The caller
+/// must hold the document's turn and a work permit.
 ///
 /// # Errors
 ///
 /// Fails if the document does not exist or cannot be loaded right now, or other users' edits depend on a sort
 /// that this author performed.
-pub async fn revert(
+pub(super) async fn revert(
     service: &Service,
-    claims: &Claims,
     id: &DocumentId,
     author: Author,
     after: LogId,
 ) -> Result<Bytes, Problem> {
     const THEM: usize = 1;
-    let (meta, turn) = (service.info(id).await?, service.acquire_work_permit(claims).await?);
+    let meta = service.info(id).await?;
     let timeline = history(service)?.timeline(&meta).await?;
     let current = content(service, &timeline, meta.options(), "current").await?;
     let current = load::encode(&service.memory, meta.options(), current).await?;
     let stretch = timeline.read_range(after, timeline.end).await?;
     let traced = load_with_deleted_content(service, &timeline, stretch.clone(), current.clone()).await?;
-    let held = (turn, service.memory.reserve_copy(2 * current.weight).await?);
+    let permit = service.memory.reserve_copy(2 * current.weight).await?;
     let revert = move || {
-        let (_held, client) = (held, rng::random_u64() % FIRST_RESERVED_CLIENT);
+        let _permit = permit;
+        let client = rng::random_u64() % FIRST_RESERVED_CLIENT;
+        // Text that was written before the author's first edit cannot have replaced theirs.
+        let after = match current.kind {
+            DocumentKind::Text => position_before_first_edit(&stretch, &author, after),
+            DocumentKind::Sheet => after,
+        };
         let authorship =
             authorship(
                 &stretch,
@@ -132,6 +138,14 @@ pub async fn revert(
         Trace::read(&traced, &authorship, revert).map_err(Problem::corrupt)?.map(Bytes::from)
     };
     task::spawn_blocking(revert).await.map_err(Problem::corrupt)?
+}
+
+/// Returns the last position before an author's first edit after `after`.
+fn position_before_first_edit(stretch: &CatchUp, author: &Author, after: LogId) -> LogId {
+    let later = stretch.entries.iter().filter(|entry| entry.id > after);
+    let by_others =
+        later.take_while(|entry| !author.is_same_as(&Author::decode(&entry.author).unwrap_or_default()));
+    by_others.last().map_or(after, |entry| entry.id)
 }
 
 /// Returns the document at the end of a history range, including all content deleted during that range.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use shared::limits::API_COMMANDS_MAX;
 use utoipa::ToSchema;
 
-use super::call::{ApiTask, Idempotency, WriteOp};
+use super::call::{ApiTask, Base, Idempotency, WriteOp};
 use super::commands::pointer;
 use super::revision::Revision;
 use super::schemas::AnyCommand;
@@ -26,6 +26,9 @@ pub struct CommandEnvelope {
     pub locale: Option<String>,
     /// A `revision`. The request fails if the document has been edited since then.
     pub if_match: Option<String>,
+    /// The `revision` that the offsets or addresses in the commands refer to. They are adjusted to the edits
+    /// made since then, and the request fails if it conflicts with those.
+    pub base: Option<String>,
     /// An arbitrary string. Repeated requests with the same key are applied only once.
     #[schema(min_length = 1, max_length = 255)]
     pub idempotency_key: Option<String>,
@@ -60,11 +63,19 @@ impl CommandEnvelope {
     ///
     /// # Errors
     ///
-    /// Fails if the locale is unknown, or the idempotency key is invalid.
+    /// Fails if the locale is unknown, or the base or the idempotency key is invalid.
     pub fn into_call(self, claims: &Claims) -> Result<ApiCall, Problem> {
-        let CommandEnvelope { commands, locale, if_match, idempotency_key } = self;
+        let CommandEnvelope { commands, locale, if_match, base, idempotency_key } = self;
+        let base = base.map(|base| base.parse::<Revision>()).transpose();
+        let base = base.map_err(|error| Problem::invalid(error).with_pointer("/base"))?;
+        let named_base = base.map(|base| base.to_string()).unwrap_or_default();
         let idempotency = idempotency_key
-            .map(|key| Idempotency::new(&key, &[json!([commands, locale]).to_string().as_bytes()]))
+            .map(|key| {
+                Idempotency::new(
+                    &key,
+                    &[json!([commands, locale]).to_string().as_bytes(), named_base.as_bytes()],
+                )
+            })
             .transpose()
             .map_err(|problem| problem.with_pointer("/idempotency_key"))?;
 
@@ -74,6 +85,7 @@ impl CommandEnvelope {
         // A string that is not a revision matches nothing.
         call.options.if_match = if_match.map(|revision| Vec::from_iter(revision.parse::<Revision>()));
         call.options.idempotency = idempotency;
+        call.options.base = base.map(Base::new);
         Ok(call)
     }
 }

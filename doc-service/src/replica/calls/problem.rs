@@ -92,6 +92,14 @@ impl Problem {
         Problem::new(ErrorCode::Changed, "the document has changed since it was read")
     }
 
+    /// 412: the content of the request's base cannot be found.
+    pub fn unknown_base() -> Problem {
+        Problem::new(
+            ErrorCode::UnknownBase,
+            "the base revision is unknown or has expired: read the document again",
+        )
+    }
+
     /// 500: the replica is no longer usable.
     pub fn corrupt(why: impl ToString) -> Problem {
         CatalogError::corrupt(why).into()

@@ -3,6 +3,7 @@
 
 use rustidocs_calc::Values;
 use rustidocs_document::guard::EnginePanic;
+use rustidocs_document::text::contents::Contents;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
 use rustidocs_editor::address::{qualified, resolve_embedded};
 use rustidocs_editor::reference::SheetScope;
@@ -235,6 +236,10 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
             let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
             return Ok(CapturedRead::Done(body));
         }
+        ReadOp::Data => {
+            let contents = text::contents(text.document()).map_err(Problem::corrupt)?;
+            contents.map(Contents::into_data).unwrap_or_default().into()
+        }
         ReadOp::Root(formats, root) => {
             let missing = || Problem::new(ErrorCode::NoRoot, "this root has no rich text");
             let rich = rich::read(text.document(), Some(&root))?.ok_or_else(missing)?;
@@ -312,6 +317,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Tables(page) => json!(records::outline(workbook, &page)?),
         ReadOp::Records(table, query) => json!(records::list(state, &table, query)?),
         ReadOp::Root(..) => return Err(Problem::invalid("spreadsheets have no rich text")),
+        ReadOp::Data => return Err(Problem::invalid("read a spreadsheet's values or records instead")),
         ReadOp::Charts(id, page) => json!(excerpts::charts(workbook, &id, &page)?),
         ReadOp::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
         ReadOp::Anchor(address) => json!(anchors::for_cell(workbook, &address)?),

@@ -1,13 +1,11 @@
-//! Coordinates API writes across services through the cluster.
+//! The responses to requests with an idempotency key.
 //!
-//! For a request with an `Idempotency-Key`, a *receipt* is written before the edit is published. The receipt
-//! contains the response, and also the Yjs update until the edit is saved. A retry republishes the same
-//! bytes, which has no effect on replicas that have already applied them. Receipts are in the same slot as
-//! their document, so they are saved no later than the edit.
+//! A *receipt* is stored in the transaction that commits its write, so a retry finds the receipt if and only
+//! if the write takes effect.
 
-use bytes::Bytes;
+use std::collections::BTreeMap;
+
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde::{Deserialize, Serialize};
 use sha1::{Digest, Sha1};
 use shared::error_code::ErrorCode;
@@ -16,122 +14,102 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use super::Problem;
-
-/// How long a revision claim lasts. This is long enough for every service instance to receive the edit.
-const CLAIM: Duration = Duration::from_secs(10);
-
-/// The revision that is claimed by writes that apply to any revision.
-const ANY_REVISION: u64 = 0;
-
-/// Interval between attempts to claim [`ANY_REVISION`].
-const CLAIM_RETRY: Duration = Duration::from_millis(10);
+use super::call::CallOptions;
 
 /// The record of a request.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Receipt {
     pub(super) digest: String,
     pub(super) revision: u64,
     pub(super) answer: serde_json::Value,
-    /// The edit. Empty once it is known to be saved.
-    #[serde(skip)]
-    pub(super) update: Bytes,
 }
 
-/// Storage for one receipt.
-pub(super) struct Receipts<'a> {
-    client: &'a Client,
-    hash: String,
-    order: String,
-    field: Vec<u8>,
+/// An idempotency key, scoped to the token holder. It is the receipt's field in the hash.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ReceiptKey([u8; 20]);
+
+/// The stored receipts that a batch of writes refers to.
+#[derive(Debug, Default)]
+pub(super) struct Receipts {
+    pub(super) found: BTreeMap<ReceiptKey, Result<Receipt, Problem>>,
+    /// The oldest receipts, which must be evicted if every write adds one.
+    oldest: Vec<Value>,
 }
 
-impl<'a> Receipts<'a> {
-    /// Creates the storage for a receipt. Idempotency keys are scoped to the token holder.
-    pub(super) fn new(client: &'a Client, id: &DocumentId, holder: Option<&str>, key: &str) -> Receipts<'a> {
+impl ReceiptKey {
+    /// Returns the key of a call, if it has one.
+    pub(super) fn of(options: &CallOptions) -> Option<ReceiptKey> {
+        let holder = Sha1::digest(options.holder.as_deref().unwrap_or_default());
+        let key = &options.idempotency.as_ref()?.key;
+        Some(ReceiptKey(Sha1::new().chain_update(holder).chain_update(key).finalize().into()))
+    }
+}
+
+impl Receipts {
+    /// Reads the receipts with these keys. The caller must hold the document's turn.
+    pub(super) async fn read(
+        client: &Client,
+        id: &DocumentId,
+        keys: Vec<ReceiptKey>,
+    ) -> Result<Receipts, ClientError> {
+        if keys.is_empty() {
+            return Ok(Receipts::default());
+        }
         let [hash, order] = id.idempotency_keys();
-        let field = Sha1::new().chain_update(Sha1::digest(holder.unwrap_or_default())).chain_update(key);
-        Receipts { client, hash, order, field: field.finalize().to_vec() }
-    }
-
-    pub(super) async fn get(&self) -> Result<Option<Receipt>, ClientError> {
-        let stored = self.client.call(self.command("HGET").idempotent()).await?;
-        Ok(stored.as_bytes().and_then(|stored| {
-            let (json, update) = stored.split_at(stored.iter().position(|byte| *byte == b'\n')? + 1);
-            Some(Receipt { update: Bytes::copy_from_slice(update), ..serde_json::from_slice(json).ok()? })
-        }))
-    }
-
-    /// Stores the receipt. Returns false if another service has already stored one.
-    pub(super) async fn begin(&self, receipt: &Receipt) -> Result<bool, ClientError> {
-        let keep = |key: &str| Command::new("EXPIRE").key(key).arg(IDEMPOTENCY_KEPT_SECONDS.to_string());
-        let commands = vec![
-            self.command("HSETNX").arg(encode_receipt(receipt, &receipt.update)),
-            Command::new("RPUSH").key(&self.order).arg(&self.field),
-            keep(&self.hash),
-            keep(&self.order),
+        let kept = IDEMPOTENCY_KEYS_MAX.saturating_sub(keys.len()) as i64;
+        let reads = vec![
+            keys.iter().fold(Command::new("HMGET").key(&hash), |command, key| command.arg(key.0)),
+            Command::new("LRANGE").key(&order).int(0).int(-kept - 1),
         ];
-        let replies = self.client.transaction(&self.hash, commands).await?;
-        let number = |at: usize| replies.get(at).and_then(Value::as_int).unwrap_or(0);
-        if number(1) > IDEMPOTENCY_KEYS_MAX as i64
-            && let Some(oldest) = self.client.call(Command::new("LPOP").key(&self.order)).await?.as_bytes()
-        {
-            self.client.call(Command::new("HDEL").key(&self.hash).arg(oldest).idempotent()).await?;
+        let mut replies = client.transaction(&hash, reads).await?.into_iter();
+        let stored = replies.next().unwrap_or(Value::Null).into_result()?;
+        let oldest = replies.next().unwrap_or(Value::Null).into_result()?;
+
+        let stored = keys.into_iter().zip(stored.elements().unwrap_or_default());
+        let found = stored.filter_map(|(key, value)| Some((key, decode(value.as_bytes()?)?))).collect();
+        Ok(Receipts { found, oldest: oldest.elements().unwrap_or_default().to_vec() })
+    }
+
+    /// Builds the commands that store new receipts, and evict the oldest ones beyond the limit.
+    pub(super) fn store(&self, id: &DocumentId, new: &[(&ReceiptKey, &Receipt)]) -> Vec<Command> {
+        if new.is_empty() {
+            return Vec::new();
         }
-        Ok(number(0) == 1)
-    }
-
-    /// Removes the update from a receipt once the edit is saved. If the removal fails, retrying the request
-    /// simply republishes the update.
-    pub(super) async fn mark_saved(&self, receipt: &Receipt) {
-        let _ = self.client.call(self.command("HSET").arg(encode_receipt(receipt, &[])).idempotent()).await;
-    }
-
-    /// Deletes the receipt for a rejected edit. If the deletion fails, a retried request is simply rejected
-    /// again.
-    pub(super) async fn discard(&self) {
-        let _ = self.client.call(self.command("HDEL").idempotent()).await;
-    }
-
-    fn command(&self, name: &'static str) -> Command {
-        Command::new(name).key(&self.hash).arg(&self.field)
-    }
-}
-
-fn encode_receipt(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
-    [&serde_json::to_vec(receipt).unwrap_or_default()[..], b"\n", update].concat()
-}
-
-/// Claims a revision for a conditional write. Returns false if another service has already claimed it for a
-/// write that has not reached this service yet.
-pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
-    client.claim(&id.revision_key(revision), CLAIM).await
-}
-
-/// Releases the claim for a write that changed nothing. If this fails, the claim eventually expires.
-pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
-    let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
-}
-
-/// Runs an [exclusive](super::call::WriteOp::is_exclusive) write while no other service runs one.
-pub(super) async fn exclusively<T>(
-    client: &Client,
-    id: &DocumentId,
-    write: impl Future<Output = Result<T, Problem>>,
-) -> Result<T, Problem> {
-    let (deadline, mut claimed_at) = (Instant::now() + 2 * CLAIM, Instant::now());
-    while !claim(client, id, ANY_REVISION).await? {
-        sleep(CLAIM_RETRY).await;
-        claimed_at = Instant::now();
-        if claimed_at > deadline {
-            return Err(Problem::busy("too many concurrent writes to this document"));
+        let [hash, order] = id.idempotency_keys();
+        let mut commands = Vec::new();
+        let evicted = &self.oldest[..self.oldest.len().min(new.len())];
+        if !evicted.is_empty() {
+            let fields = evicted.iter().filter_map(Value::as_bytes);
+            commands.push(fields.fold(Command::new("HDEL").key(&hash), Command::arg));
+            commands.push(Command::new("LTRIM").key(&order).int(evicted.len() as i64).int(-1));
         }
+
+        let mut set = Command::new("HSET").key(&hash);
+        let mut push = Command::new("RPUSH").key(&order);
+        for (key, receipt) in new {
+            set = set.arg(key.0).arg(encode(receipt));
+            push = push.arg(key.0);
+        }
+        let keep = |key: &str| Command::new("EXPIRE").key(key).arg(IDEMPOTENCY_KEPT_SECONDS.to_string());
+        commands.extend([set, push, keep(&hash), keep(&order)]);
+        commands
     }
-    let result = write.await;
-    // An unconfirmed edit may still arrive, and an expired claim may belong to another service by now.
-    if claimed_at.elapsed() < CLAIM
-        && !result.as_ref().is_err_and(|problem| problem.code == ErrorCode::Unconfirmed)
-    {
-        release(client, id, ANY_REVISION).await;
+}
+
+/// Encodes a receipt as one line of JSON.
+fn encode(receipt: &Receipt) -> Vec<u8> {
+    let mut line = serde_json::to_vec(receipt).unwrap_or_default();
+    line.push(b'\n');
+    line
+}
+
+fn decode(stored: &[u8]) -> Option<Result<Receipt, Problem>> {
+    let (line, rest) = stored.split_at(stored.iter().position(|byte| *byte == b'\n')? + 1);
+    // Earlier versions stored the edit after the line, until the edit was saved.
+    if !rest.is_empty() {
+        let message = "the first request with this Idempotency-Key has not finished: read the document to \
+            see whether it was applied";
+        return Some(Err(Problem::new(ErrorCode::InProgress, message)));
     }
-    result
+    serde_json::from_slice(line).ok().map(Ok)
 }

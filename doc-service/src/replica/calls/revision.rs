@@ -6,21 +6,19 @@
 use std::fmt;
 use std::str::FromStr;
 
+use bytes::Bytes;
 use rustidocs_document::{Document, DocumentKind, DocumentOptions, TextDocument};
 use rustidocs_editor::text::check_plain_text;
 use rustidocs_runtime::client::document::{CatchUp, LogId};
 use shared::names::DocumentId;
 
-use super::call::{ApiTask, WriteOp};
+use super::call::{ApiTask, Base};
 use super::{ApiCall, Problem, bases};
 use crate::auth::Holder;
-use crate::room::save::load;
+use crate::room::save::{load, log_search};
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 use crate::store::history::timeline::Timeline;
-
-/// How far the history is searched for a state, in milliseconds before the last edit.
-const SEARCHED_MS: u64 = 24 * 3_600_000;
 
 /// Maximum number of history entries in one `If-Match`. Each of them loads the document.
 const POSITIONS_MAX: usize = 4;
@@ -66,8 +64,8 @@ struct PastState {
     text: Option<String>,
 }
 
-/// Prepares the revisions in a call: replaces history positions with hashes, and records the text of a base
-/// that the client has not read as text. Unknown revisions remain, and match nothing.
+/// Prepares the revisions in a call: replaces history positions with hashes, and looks up the text of its
+/// base. Unknown revisions remain, and match nothing.
 pub(in crate::replica) async fn resolve_call(
     service: &Service,
     id: &DocumentId,
@@ -85,14 +83,21 @@ pub(in crate::replica) async fn resolve_call(
         }
     }
 
-    if let ApiTask::Write(WriteOp::Text { base: Some(base), .. }) = &mut call.task
-        && bases::find(&service.client, id, *base).await?.is_none()
-        && let Some(state) = Box::pin(state_at(service, id, budget.clone(), *base)).await?
+    let Some(base) = &mut call.options.base else { return Ok(()) };
+    // The writer usually knows what has changed since the base of a command, and otherwise looks it up.
+    if matches!(&call.task, ApiTask::Write(op) if op.is_commands()) {
+        let hash = hash_of(service, id, budget.clone(), base.revision).await?;
+        base.revision = hash.map_or(base.revision, Revision::State);
+        return Ok(());
+    }
+    base.text = bases::find(&service.client, id, base.revision).await?;
+    if base.text.is_none()
+        && let Some(state) = Box::pin(state_at(service, id, budget.clone(), base.revision)).await?
     {
         if let Some(text) = &state.text {
             bases::record(&service.client, id, state.hash, text).await;
         }
-        *base = Revision::State(state.hash);
+        *base = Base { revision: Revision::State(state.hash), text: state.text };
     }
     Ok(())
 }
@@ -123,55 +128,29 @@ pub(super) async fn find_content(
     options: DocumentOptions,
     revision: Revision,
 ) -> Result<Option<CatchUp>, CatalogError> {
-    let hash = match revision {
-        Revision::Position(position) => return timeline.content(position).await,
-        Revision::State(hash) => hash,
-    };
-    let content_if_equal = async |position: LogId| {
-        let content = match timeline.content(position).await? {
-            Some(content) => content,
-            None => CatchUp { state: None, entries: Vec::new(), position: LogId::START },
-        };
-        let state = load_state(service, options, content.clone()).await?;
-        Ok::<_, CatalogError>((state.hash == hash).then_some(content))
-    };
-    if let Some(content) = content_if_equal(timeline.end).await? {
-        return Ok(Some(content));
-    }
-    // The search does not notice gaps in the history, so its result must be checked.
-    match search(service, timeline, options, hash).await? {
-        Some(position) => content_if_equal(position).await,
-        None => Ok(None),
+    match revision {
+        Revision::Position(position) => timeline.content(position).await,
+        Revision::State(hash) => log_search::find_in_history(&service.memory, timeline, options, hash).await,
     }
 }
 
-/// Replays the recent history, and returns the last position at which the document had this hash.
-async fn search(
+/// Returns the state with this hash as one update, or `None` if neither the log nor the history has it.
+pub(super) async fn encoded_state(
     service: &Service,
-    timeline: &Timeline<'_>,
-    options: DocumentOptions,
+    id: &DocumentId,
+    budget: Option<Holder>,
     hash: u64,
-) -> Result<Option<LogId>, CatalogError> {
-    let since = LogId { ms: timeline.end.ms.saturating_sub(SEARCHED_MS), sequence: 0 };
-    let measured = load::measure(&service.memory, timeline.read_range(since, timeline.end).await?).await?;
-    let weight = measured.weight();
-    let replay = move || {
-        let CatchUp { state, entries, .. } = measured.content;
-        let position = state.as_ref().map_or(LogId::START, |state| state.covers);
-        let mut document = load::merge(options, CatchUp { state, entries: Vec::new(), position })?.document;
-        let mut found = (document.revision() == Ok(hash)).then_some(position);
-        for entry in entries {
-            // Invalid entries are skipped, as they are whenever a document is loaded.
-            let _ = document.apply_log(&[&entry.update[..]]);
-            if document.revision() == Ok(hash) {
-                found = Some(entry.id);
-            } else if found.is_some() {
-                break;
-            }
-        }
-        Ok::<_, CatalogError>(found)
+) -> Result<Option<Bytes>, CatalogError> {
+    let meta = service.info(id).await?;
+    let options = meta.options();
+    // The caller holds the document's turn, so a text must not wait behind slow exports.
+    let limiter = if options.kind == DocumentKind::Text { &service.text_exports } else { &service.exports };
+    let _permit = limiter.acquire(budget).await?;
+
+    let Some(content) = log_search::find(service.directory.context(), &meta, hash).await? else {
+        return Ok(None);
     };
-    service.memory.with_copy_reservation(weight, replay).await?
+    Ok(Some(load::encode(&service.memory, options, content).await?.update))
 }
 
 async fn state_at(
@@ -211,7 +190,7 @@ fn plain_text(document: Document) -> Option<String> {
     }
     let text = TextDocument::from_document(document).ok()?;
     check_plain_text(&text).ok()?;
-    Some(text.visible().to_string())
+    Some(text.text_without_embeds().to_string())
 }
 
 #[cfg(test)]

@@ -60,7 +60,9 @@ pub struct CommandResult {
     pub added: Option<usize>,
     /// The name of a new sheet.
     pub sheet: Option<String>,
-    /// Number of text matches the command applied to.
+    /// The id of a new chart.
+    pub chart: Option<String>,
+    /// Number of text matches the command applied to, or of operations in a patch.
     pub places: Option<usize>,
     /// Number of duplicate rows that were removed.
     pub removed: Option<usize>,

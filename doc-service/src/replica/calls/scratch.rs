@@ -15,7 +15,8 @@ use shared::error_code::ErrorCode;
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, PIECE_BYTES};
 use shared::protocol::lib0::NUMBER_MAX;
 
-use super::call::WriteOp;
+use super::call::{Base, WriteOp};
+use super::rebase::ViewedEdit;
 use super::text::ScratchText;
 use super::workbook::ScratchWorkbook;
 use super::{Problem, anchors, commands};
@@ -45,7 +46,7 @@ impl Scratch {
         match options.kind {
             DocumentKind::Text => {
                 let document = TextDocument::from_document(Document::load(options, client, state)?)?;
-                Ok(Scratch::Text(ScratchText { document }.into()))
+                Ok(Scratch::Text(ScratchText::new(document).into()))
             }
             DocumentKind::Sheet => {
                 ScratchWorkbook::load(client, state).map(|sheet| Scratch::Workbook(sheet.into()))
@@ -64,18 +65,22 @@ impl Scratch {
         self.document().revision().map_err(Problem::corrupt)
     }
 
+    /// Returns true if a failed write may have left a part of its edit behind.
+    pub(super) fn has_changed_since(&mut self, revision: u64) -> bool {
+        self.revision() != Ok(revision) || self.document().pending_updates().next().is_some()
+    }
+
     /// Applies a remote update.
     pub(super) fn receive(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         let applied = match self {
-            Scratch::Text(text) => text.document.apply(&[update]).1.pop(),
+            Scratch::Text(text) => text.receive(update),
             Scratch::Workbook(workbook) => workbook.receive(&[update]).pop(),
         };
         applied.unwrap_or(Err(UpdateValidationError::Engine))
     }
 
-    /// Applies an update from a current or earlier API request. The update must apply cleanly to the current
-    /// document.
-    pub(super) fn apply_client_update(&mut self, update: &[u8]) -> Result<Vec<u8>, Problem> {
+    /// Applies an update from an API request. The update must apply cleanly to the current document.
+    fn apply_client_update(&mut self, update: &[u8]) -> Result<Vec<u8>, Problem> {
         let refused = |bad| Problem::invalid(format!("the Yjs update was rejected: {bad}"));
         for piece in
             UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
@@ -113,13 +118,14 @@ impl Scratch {
         }
     }
 
-    /// Applies a write. `base` is the text of its base revision, unless that is the current one. On error,
-    /// the edit may be partially applied to the replica.
+    /// Applies a write. `base` is its base revision, unless that is the current one. On error, the edit may
+    /// be partially applied.
     pub(super) fn write(
         &mut self,
         mut user: EditorUser,
         write: WriteOp,
-        base: Option<&str>,
+        base: Option<&Base>,
+        view: Option<&ViewedEdit>,
     ) -> Result<(Value, PendingEdit), Problem> {
         let mut pending =
             PendingEdit { updates: Vec::new(), bytes: 0, begun_at: Instant::now(), cursor: None };
@@ -130,23 +136,47 @@ impl Scratch {
             (WriteOp::Content(format, _, Some(_)), _) if !format.is_single_sheet() => {
                 return Err(Problem::invalid("a sheet name can only be specified for CSV and TSV"));
             }
-            (WriteOp::Content(Format::Yjs, update, _) | WriteOp::Revert(update), _) => {
+            (WriteOp::Content(Format::Yjs, update, _) | WriteOp::Revert(Some(update)), _) => {
                 pending.add(vec![self.apply_client_update(&update)?])?;
                 json!({})
             }
+            (WriteOp::Revert(None), _) => return Err(Problem::invalid("a revert needs an author")),
             (WriteOp::Text { text, format, target, .. }, Scratch::Text(scratch))
                 if scratch.is_rich(format, &target) =>
             {
                 // Rich text is not merged.
-                if base.is_some() {
+                if let Some(base) = base {
+                    base.text()?;
                     return Err(Problem::precondition_failed());
                 }
                 scratch.write_rich(&text, format, &target, &mut pending)?;
                 json!({})
             }
             (WriteOp::Text { text, .. }, Scratch::Text(scratch)) => {
-                scratch.write(&text, base, &mut pending)?
+                scratch.write(&text, base.map(Base::text).transpose()?, &mut pending)?
             }
+            (WriteOp::Commands(commands), Scratch::Text(text)) => {
+                text.run(&commands, base, view, &mut pending)?
+            }
+            (WriteOp::Commands(commands), Scratch::Workbook(workbook)) => workbook
+                .with_base(base, |workbook, base| workbook.run(&mut user, &commands, base, &mut pending))?,
+            (WriteOp::Values(range, body), Scratch::Workbook(workbook)) => workbook
+                .with_base(base, |workbook, base| {
+                    workbook.enter_values(&mut user, &range, body, base, &mut pending)
+                })?,
+            (WriteOp::Command(command), Scratch::Workbook(workbook)) => {
+                workbook.with_base(base, |workbook, base| {
+                    Ok(json!(workbook.run_command(
+                        &mut user,
+                        commands::read(&command)?,
+                        base,
+                        &mut pending
+                    )?))
+                })?
+            }
+            (WriteOp::Values(..) | WriteOp::Command(_), Scratch::Text(_)) => return Err(no_cells_error()),
+            // No other write can be merged with the edits made since its base.
+            _ if base.is_some() => return Err(Problem::precondition_failed()),
             (
                 WriteOp::Content(format @ (Format::Csv | Format::Tsv | Format::Xlsx), file, sheet),
                 Scratch::Workbook(workbook),
@@ -164,17 +194,6 @@ impl Scratch {
             (WriteOp::Suggestion(..), _) => {
                 return Err(Problem::invalid("suggestions are only available in text documents"));
             }
-            (WriteOp::Commands(commands), Scratch::Text(text)) => text.run(&commands, &mut pending)?,
-            (WriteOp::Commands(commands), Scratch::Workbook(workbook)) => {
-                workbook.run(&mut user, &commands, &mut pending)?
-            }
-            (WriteOp::Values(range, body), Scratch::Workbook(workbook)) => {
-                workbook.enter_values(&mut user, &range, body, &mut pending)?
-            }
-            (WriteOp::Command(command), Scratch::Workbook(workbook)) => {
-                json!(workbook.run_command(&mut user, commands::read(&command)?, &mut pending)?)
-            }
-            (WriteOp::Values(..) | WriteOp::Command(_), Scratch::Text(_)) => return Err(no_cells_error()),
         };
         Ok((answer, pending))
     }
@@ -216,7 +235,7 @@ impl PendingEdit {
 /// Fails if the write is rejected.
 pub fn initial_state(options: DocumentOptions, write: WriteOp) -> Result<Bytes, Problem> {
     let mut scratch = Scratch::load(options, &[0, 0]).map_err(Problem::corrupt)?;
-    scratch.write(EditorUser::writer(""), write, None)?;
+    scratch.write(EditorUser::writer(""), write, None, None)?;
     Ok(scratch.document().encode_since(&Default::default()).map_err(Problem::corrupt)?.into())
 }
 

@@ -1,10 +1,10 @@
 //! API writes to text documents.
 
 use rustidocs_document::history::restore::restore_update;
-use rustidocs_document::rich::{Placement, RichTextNode, RootChoice};
+use rustidocs_document::rich::{Placement, RichFormat, RichTextNode, RootChoice};
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
-use rustidocs_document::{READ_ONLY_CLIENT, TextDocument};
+use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
 use rustidocs_editor::text::{apply_to_text, check_plain_text};
 use rustidocs_files::Format;
 use rustidocs_runtime::rng;
@@ -13,25 +13,98 @@ use shared::error_code::ErrorCode;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
+use super::call::Base;
+use super::rebase::{Alignment, Offsets, TextChange, TextChanges, ViewedEdit};
 use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
-use crate::room::save::changes::{Hunk, hunks};
-use crate::room::save::external_write;
-use crate::room::save::three_way::{Merged, OnConflict, merge};
+use crate::room::save::changes::{self, Hunk};
+use crate::room::save::three_way::{Merged, edits, merge};
 
 /// A scratch copy of a text document.
 pub(super) struct ScratchText {
     pub(super) document: TextDocument,
+    /// The changes made by other users and by commands, through which offsets are mapped.
+    pub(super) changes: TextChanges,
 }
 
 impl ScratchText {
-    pub(super) fn run(&mut self, commands: &[Value], pending: &mut PendingEdit) -> Result<Value, Problem> {
-        commands::run_all(commands, pending, |command, pending| {
+    pub(super) fn new(document: TextDocument) -> ScratchText {
+        ScratchText { document, changes: TextChanges::default() }
+    }
+
+    /// Applies a remote update.
+    pub(super) fn receive(&mut self, update: &[u8]) -> Option<Result<ApplyOutcome, UpdateValidationError>> {
+        let before = self.revision();
+        let old = self.document.text_without_embeds();
+        let had_embeds = old.len() != self.document.visible().len();
+        let (mut delta, mut results) = self.document.apply(&[update]);
+
+        // The delta counts embeds, but the offsets of API clients do not.
+        let new = self.document.text_without_embeds();
+        if had_embeds || new.len() != self.document.visible().len() {
+            delta = text::delta::diff(&old, &new.to_string());
+        }
+        if let (Ok(before), Ok(after)) = (before, self.revision()) {
+            self.changes.record(TextChange { before, after, alignment: Alignment::from_delta(&delta) });
+        }
+        results.pop()
+    }
+
+    /// Runs commands. `base` is their base revision, unless that is the current one.
+    pub(super) fn run(
+        &mut self,
+        commands: &[Value],
+        base: Option<&Base>,
+        view: Option<&ViewedEdit>,
+        pending: &mut PendingEdit,
+    ) -> Result<Value, Problem> {
+        let before = self.revision()?;
+        let mut offsets = self.offsets(base, view, before)?;
+        let mut change = Some(Alignment::unchanged());
+        let results = commands::run_all(commands, pending, |mut command, pending| {
+            offsets.map(&mut command)?;
             let outcome = apply_to_text(&mut self.document, command)?;
             pending.add(outcome.updates)?;
+            match outcome.splices {
+                Some(splices) => {
+                    offsets.record(&splices)?;
+                    change = change.take().map(|earlier| earlier.then(&Alignment::from_splices(&splices)));
+                }
+                // Only edits to plain text can be compared with the edits made since the base.
+                None if base.is_some() => return Err(Problem::precondition_failed()),
+                None => change = None,
+            }
             Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
-        })
+        })?;
+
+        let after = self.revision()?;
+        if let Some(alignment) = change {
+            self.changes.record(TextChange { before, after, alignment });
+        }
+        if let Some(view) = view {
+            view.record(after, offsets.common_prefix());
+        }
+        Ok(results)
+    }
+
+    fn offsets(
+        &mut self,
+        base: Option<&Base>,
+        view: Option<&ViewedEdit>,
+        now: u64,
+    ) -> Result<Offsets, Problem> {
+        if let Some(base) = base {
+            let alignment = base.hash().and_then(|base| self.changes.between(base, now));
+            return alignment.map(Offsets::from_base).ok_or_else(Problem::unknown_base);
+        }
+        let Some(seen) = view.and_then(ViewedEdit::before) else { return Ok(Offsets::within(usize::MAX)) };
+        let unchanged = self.changes.between(seen.revision, now).map_or(0, |since| since.common_prefix());
+        Ok(Offsets::within(unchanged.min(seen.common_prefix)))
+    }
+
+    fn revision(&self) -> Result<u64, Problem> {
+        self.document.document().revision().map_err(Problem::corrupt)
     }
 
     /// Applies the changes between `base`, which defaults to the current text, and `written`.
@@ -42,10 +115,9 @@ impl ScratchText {
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         check_plain_text(&self.document)?;
-        let current = self.document.visible().to_string();
+        let current = self.document.text_without_embeds().to_string();
         let written = normalize_newlines(written);
-        let Merged { text, hunks, conflicts } =
-            merge(base.unwrap_or(&current), &current, &written, OnConflict::Reject);
+        let Merged { text, hunks, conflicts } = merge(base.unwrap_or(&current), &current, &written);
         if !conflicts.is_empty() {
             let message = "someone else has changed the same text since you read it: read it again and retry";
             return Err(Problem { conflicts, ..Problem::new(ErrorCode::EditConflict, message) });
@@ -68,18 +140,17 @@ impl ScratchText {
         target: &RootChoice,
         pending: &mut PendingEdit,
     ) -> Result<(), Problem> {
-        let content = match format {
-            Format::Markdown => RichTextNode::from_markdown(text)?,
-            Format::Html => RichTextNode::from_html(text)?,
-            Format::Json => serde_json::from_str(text).map_err(Problem::invalid)?,
+        let (content, format) = match format {
+            Format::Markdown => (RichTextNode::from_markdown(text)?, RichFormat::Markdown),
+            Format::Html => (RichTextNode::from_html(text)?, RichFormat::Html),
+            Format::Json => (serde_json::from_str(text).map_err(Problem::invalid)?, RichFormat::Json),
             _ => return Err(Problem::invalid("rich text must be Markdown, HTML or ProseMirror JSON")),
         };
-        pending.add(Vec::from_iter(self.document.write_rich(target, Placement::All, &content)?))
+        pending.add(Vec::from_iter(self.document.write_rich(target, Placement::All, &content, format)?))
     }
 
     fn apply(&mut self, text: &str, hunks: &[Hunk], pending: &mut PendingEdit) -> Result<(), Problem> {
-        let update = external_write::update(&mut self.document, text, hunks);
-        pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])
+        pending.add(Vec::from_iter(changes::apply(&mut self.document, text, hunks)?))
     }
 
     /// Restores plain text by applying a minimal diff, so carets and other users' characters keep their
@@ -94,7 +165,7 @@ impl ScratchText {
         if is_plain {
             let text = earlier.visible().to_string();
             let current = self.document.visible().to_string();
-            self.apply(&text, &hunks(&current, &text), pending)?;
+            self.apply(&text, &edits(&current, &text), pending)?;
         }
         let document = self.document.document();
         if !is_plain || document.non_text_block_count() + earlier.document().non_text_block_count() > 0 {

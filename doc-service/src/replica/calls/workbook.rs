@@ -6,6 +6,7 @@ use rustidocs_calc::view::export::to_csv;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, UpdateValidationError};
 use rustidocs_editor::address::{self, Location};
+use rustidocs_editor::base::WorkbookBase;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::{CellValue, Rendering};
 use rustidocs_editor::{
@@ -20,6 +21,7 @@ use shared::error_code::ErrorCode;
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
+use super::call::Base;
 use super::csv_upload::CsvUpload;
 use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
@@ -35,12 +37,40 @@ pub(super) struct ScratchWorkbook {
     evaluator: Option<EvaluatorClient>,
     /// Changes not yet sent to the evaluator.
     uncomputed: Vec<WorkbookChange>,
+    /// The earlier revision that was last needed as a base.
+    base: Option<(u64, Arc<Workbook>)>,
 }
 
 impl ScratchWorkbook {
     pub(super) fn load(client: ClientId, state: &[u8]) -> Result<ScratchWorkbook, UpdateValidationError> {
         let document = SheetDocument::load(client, state)?;
-        Ok(ScratchWorkbook { document, evaluator: None, uncomputed: vec![WorkbookChange::Sheets] })
+        Ok(ScratchWorkbook {
+            document,
+            evaluator: None,
+            uncomputed: vec![WorkbookChange::Sheets],
+            base: None,
+        })
+    }
+
+    pub(super) fn has_base(&self, revision: u64) -> bool {
+        self.base.as_ref().is_some_and(|(known, _)| *known == revision)
+    }
+
+    pub(super) fn set_base(&mut self, revision: u64, workbook: Workbook) {
+        self.base = Some((revision, workbook.into()));
+    }
+
+    /// Runs a write with the differences between its base, if any, and the current workbook.
+    pub(super) fn with_base(
+        &mut self,
+        base: Option<&Base>,
+        write: impl FnOnce(&mut ScratchWorkbook, Option<&WorkbookBase<'_>>) -> Result<Value, Problem>,
+    ) -> Result<Value, Problem> {
+        let Some(base) = base else { return write(self, None) };
+        let known = self.base.clone().filter(|(known, _)| Some(*known) == base.hash());
+        let (_, past) = known.ok_or_else(Problem::unknown_base)?;
+        let differences = WorkbookBase::new(&past, self.document.workbook());
+        write(self, Some(&differences))
     }
 
     pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
@@ -55,6 +85,7 @@ impl ScratchWorkbook {
         user: &mut EditorUser,
         address: &str,
         mut body: Value,
+        base: Option<&WorkbookBase<'_>>,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         // The body can be the response to a read. The URL alone determines the cells.
@@ -62,21 +93,25 @@ impl ScratchWorkbook {
             fields.remove("range");
             fields.remove("revision");
         }
-        let (sheet, range) = resolve_range(self.document.workbook(), address)?;
+        let now = self.document.workbook();
+        let (sheet, range) = resolve_range(base.map_or(now, |base| base.addressed(now)), address)?;
         let target = json!({ "do": "set_values", "sheet": sheet.name(), "range": RangeRef::from(range) });
         let command = commands::read(&commands::complete(target, body)?)?;
-        Ok(json!(self.run_command(user, command, pending)?))
+        Ok(json!(self.run_command(user, command, base, pending)?))
     }
 
     pub(super) fn run(
         &mut self,
         user: &mut EditorUser,
         commands: &[Value],
+        base: Option<&WorkbookBase<'_>>,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         // API clients cannot undo, so their undo history would only use memory.
         self.document.remove_author(user.id);
-        commands::run_all(commands, pending, |command, pending| self.run_command(user, command, pending))
+        commands::run_all(commands, pending, |command, pending| {
+            self.run_command(user, command, base, pending)
+        })
     }
 
     /// Replaces the whole workbook with an xlsx file, or one sheet's values with CSV or TSV.
@@ -145,12 +180,12 @@ impl ScratchWorkbook {
         for outside in [Position { row: rows, col: 0 }, Position { row: 0, col: cols }] {
             if outside.row <= end.row && outside.col <= end.col {
                 let clear = Operation::Clear { range: CellRange::between(outside, end).into() };
-                self.run_command(&mut user, clear.on_sheet(sheet), pending)?;
+                self.run_command(&mut user, clear.on_sheet(sheet), None, pending)?;
             }
         }
         let range = CellRange::cell(Position::default()).into();
         let enter = Operation::SetValues { range, values, raw: false, rendering: Some(Rendering::Formulas) };
-        self.run_command(&mut user, enter.on_sheet(sheet), pending)?;
+        self.run_command(&mut user, enter.on_sheet(sheet), None, pending)?;
         Ok(upload.losses)
     }
 
@@ -165,9 +200,13 @@ impl ScratchWorkbook {
         &mut self,
         user: &mut EditorUser,
         command: Command,
+        base: Option<&WorkbookBase<'_>>,
         pending: &mut PendingEdit,
     ) -> Result<CommandResult, Problem> {
-        let command = command.resolve_names(self.document.workbook())?;
+        let command = match base {
+            Some(base) => base.resolve(command, self.document.workbook())?,
+            None => command.resolve_names(self.document.workbook())?,
+        };
         let needs_values = command.needs_values_in(self.document.workbook());
         let values = if needs_values { self.computed_values()? } else { Arc::default() };
         let sheet = command.sheet.clone();
@@ -176,9 +215,13 @@ impl ScratchWorkbook {
         self.publish(outcome.edit, pending)?;
 
         let workbook = self.document.workbook();
+        if let Some(base) = base {
+            base.check(workbook)?;
+        }
         let new_sheet = outcome.new_sheet.and_then(|id| workbook.sheet(&id));
         let mut result = CommandResult {
             added: outcome.added,
+            chart: outcome.new_chart,
             sheet: new_sheet.map(|sheet| sheet.name().to_owned()),
             ..CommandResult::default()
         };

@@ -32,6 +32,11 @@ impl Snapshot {
         mentions_function(&state.workbook, &["NOW", "TODAY", "RAND"])
     }
 
+    /// Returns true if a Yjs delta describes every change to this content.
+    pub(super) fn is_plain_text(&self) -> bool {
+        matches!(self, Snapshot::Text { data: None, .. })
+    }
+
     pub(super) fn content(&self) -> Result<EventPayload, ExportError> {
         Ok(match self {
             Snapshot::Text { text, data } => {
@@ -53,13 +58,12 @@ impl Snapshot {
         })
     }
 
-    /// Returns the change since `earlier`, or `None` if the text and all values are the same. `exact` is the
-    /// Yjs delta between the two, if known.
+    /// Returns the change since `earlier`. `exact` is the Yjs delta between the two, if known.
     pub(super) fn diff_since(
         &self,
         earlier: &Snapshot,
         exact: Option<Vec<Delta>>,
-    ) -> Result<Option<EventPayload>, ExportError> {
+    ) -> Result<EventPayload, ExportError> {
         let identity = |sheet: &Sheet| (sheet.id().clone(), sheet.name().to_owned());
         let tabs = |state: &WorkbookState| state.workbook.sheets().iter().map(identity).collect::<Vec<_>>();
 
@@ -72,9 +76,7 @@ impl Snapshot {
                 let mut patch = Vec::new();
                 diff_json("", old_data.as_ref().or(Some(&empty)), data.as_ref().or(Some(&empty)), &mut patch);
                 let patch = (!patch.is_empty()).then_some(patch);
-
-                let has_changed = !delta.is_empty() || patch.is_some();
-                Ok(has_changed.then_some(EventPayload::Change { delta: Some(delta), patch, cells: None }))
+                Ok(EventPayload::Change { delta: Some(delta), patch, cells: None })
             }
             (Snapshot::Workbook(old), Snapshot::Workbook(new)) if tabs(old) == tabs(new) => {
                 let old_values = old.values()?;
@@ -84,12 +86,9 @@ impl Snapshot {
                         (sheet.name().to_owned(), Cells(values.json_changes(sheet, (&old_values, before))))
                     });
                 let cells: BTreeMap<_, _> = changes.filter(|(_, cells)| !cells.0.is_empty()).collect();
-                if cells.is_empty() {
-                    return Ok(None);
-                }
-                Ok(Some(EventPayload::Change { delta: None, patch: None, cells: Some(cells) }))
+                Ok(EventPayload::Change { delta: None, patch: None, cells: Some(cells) })
             }
-            _ => self.content().map(Some),
+            _ => self.content(),
         }
     }
 }

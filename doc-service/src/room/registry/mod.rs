@@ -2,11 +2,13 @@
 //!
 //! # Layout
 //!
-//! - `snapshot_checks`: detects external changes to the readable snapshots.
+//! - `written_keys`: learns which document keys were written. `write_checks`: applies what Redis clients
+//!   wrote to them.
 //! - `orphans`: opens documents whose saved edits have not been announced.
 
 mod orphans;
-mod snapshot_checks;
+mod write_checks;
+mod written_keys;
 
 use std::sync::Arc;
 
@@ -23,6 +25,7 @@ use tracing::Instrument;
 use crate::auth::quota::QuotaPermit;
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::save::load::EncodedDocument;
+use crate::room::size::{Admission, Growth};
 use crate::room::{self, Context, ParticipantId, RoomMessage, RoomQuery, RoomRequest};
 use crate::runtime::log::room_span;
 use crate::runtime::outbox::{CloseReason, Outbox};
@@ -95,6 +98,11 @@ impl RoomRegistry {
         RoomRegistry { rooms: DashMap::new(), context: Arc::new(context) }
     }
 
+    /// Returns the state that all rooms share.
+    pub fn context(&self) -> &Context {
+        &self.context
+    }
+
     /// Adds a client to a document's room, opening it if necessary.
     ///
     /// # Errors
@@ -139,6 +147,16 @@ impl RoomRegistry {
     /// Makes an open document relay all logged edits to its clients. Returns `None` if that fails.
     pub async fn catch_up(&self, id: &DocumentId) -> Option<()> {
         self.call_if_open(id, RoomMessage::CatchUp).await
+    }
+
+    /// Waits briefly until an open document's clients have read most of their messages.
+    pub async fn wait_for_readers(&self, id: &DocumentId) {
+        self.call_if_open(id, RoomMessage::Reached).await;
+    }
+
+    /// Checks whether consecutive edits fit in an open document. Returns `None` if it has closed.
+    pub async fn admit(&self, id: &DocumentId, edits: Vec<Option<Growth>>) -> Option<Admission> {
+        self.call_if_open(id, |reply| RoomMessage::Admit(edits.clone(), reply)).await
     }
 
     /// Returns the number of WebSocket clients connected to a document on this service, if the document is

@@ -12,15 +12,17 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use rustidocs_runtime::SIMULATED;
-use rustidocs_runtime::client::document::{CHANGED_KEYS, DocumentClient};
+use rustidocs_runtime::client::document::{CHANGED_KEYS, DocumentClient, LogEntry};
 use rustidocs_runtime::client::{ClientError, Command};
 use rustidocs_runtime::time::{Duration, now_ms, sleep};
+use shared::limits::ROOMS_MAX;
 use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 
 use super::RoomRegistry;
-use crate::room::save::load::is_edit;
+use crate::room::save::load::{STILL_PENDING, is_edit};
 use crate::room::save::snapshot::StoredKeys;
+use crate::room::writes::WriteTurn;
 use crate::store::catalog::MetaLookup;
 use crate::store::search::parse_time;
 
@@ -89,17 +91,21 @@ impl RoomRegistry {
     }
 
     /// Returns true if all of a document's edits have been announced. Otherwise, ensures that they will be.
-    async fn adopt(self: &Arc<Self>, id: &DocumentId) -> Result<bool, ClientError> {
+    pub(super) async fn adopt(self: &Arc<Self>, id: &DocumentId) -> Result<bool, ClientError> {
         let client = &self.context.client;
+        let recovered = Box::pin(WriteTurn::recover(client, id)).await;
+        recovered.map_err(|error| ClientError::Deadline(error.to_string()))?;
         if client.call(Command::new("EXISTS").key(id.lease_key())).await?.as_int() != Some(0) {
             return Ok(false);
         }
         let (stored, _) = StoredKeys::read(client, id, Vec::new()).await?;
         let rest = DocumentClient::new(client, id).read_log_since(stored.announced_position()).await?;
+        let is_new = |entry: &LogEntry| is_edit(&entry.update) && entry.author != STILL_PENDING;
         match stored.metadata() {
             MetaLookup::Deleted => Ok(true),
-            _ if rest.entries.iter().any(|entry| is_edit(&entry.update)) => {
-                if !self.is_open(id) {
+            _ if rest.entries.iter().any(is_new) => {
+                // A bulk import must leave capacity for users.
+                if !self.is_open(id) && self.rooms.len() < ROOMS_MAX / 2 {
                     self.keep_open(id).await.map_err(|reason| ClientError::Deadline(reason.to_string()))?;
                 }
                 Ok(false)

@@ -1,6 +1,9 @@
 //! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
 //! are applied in reverse to the current snapshot to reconstruct the snapshot that a script originally read.
 
+use rustidocs_document::TextDocument;
+use rustidocs_document::guard::EnginePanic;
+use rustidocs_document::rich::RichTextError;
 use rustidocs_document::text::delta::common_affixes;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::{Duration, Instant, real_deadline};
@@ -37,6 +40,9 @@ pub struct SnapshotDiff {
     pub bytes: usize,
     /// The parts that differ, in order.
     pub hunks: Vec<Hunk>,
+    /// The revision of the older snapshot, if it is known and differs from that of the newer one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_revision: Option<u64>,
 }
 
 /// A span of text that replaces a span of the older text.
@@ -53,12 +59,32 @@ pub struct Hunk {
 impl SnapshotDiff {
     /// Creates the diff for a change made by typing in an editor.
     pub fn from_typing(before: &str, after: &str, at_ms: u64) -> SnapshotDiff {
-        SnapshotDiff { at_ms, is_set: false, bytes: after.len(), hunks: hunks(before, after) }
+        SnapshotDiff {
+            at_ms,
+            is_set: false,
+            bytes: after.len(),
+            hunks: hunks(before, after),
+            old_revision: None,
+        }
+    }
+
+    /// Reconstructs the older text. Returns `None` if the diff does not lead to `newer`.
+    pub fn older_text(&self, newer: &str) -> Option<String> {
+        if newer.len() != self.bytes {
+            return None;
+        }
+        let mut older = String::with_capacity(newer.len());
+        let mut at = 0;
+        for hunk in &self.hunks {
+            older.extend([newer.get(at..hunk.at)?, &hunk.deleted]);
+            at = hunk.at.checked_add(hunk.inserted)?;
+        }
+        Some(older + newer.get(at..)?)
     }
 
     /// Builds the commands that add the change to the list.
     pub fn commands(&self, id: &DocumentId) -> Vec<Command> {
-        if self.hunks.is_empty() {
+        if self.hunks.is_empty() && self.old_revision.is_none() {
             return Vec::new();
         }
         let key = id.changes_key();
@@ -89,8 +115,29 @@ pub fn clear(id: &DocumentId) -> Command {
     Command::new("DEL").key(id.changes_key())
 }
 
+/// Applies hunks so that a document contains `text`, keeping its formatting and embeds. Returns the update,
+/// if anything changed.
+pub(crate) fn apply(
+    document: &mut TextDocument,
+    text: &str,
+    hunks: &[Hunk],
+) -> Result<Option<Vec<u8>>, RichTextError> {
+    let current = document.text_without_embeds();
+    let mut splices = Vec::new();
+    let mut inserted_bytes = 0;
+    let mut deleted_bytes = 0;
+    for hunk in hunks {
+        let start = current.byte_to_scalar(hunk.at + deleted_bytes - inserted_bytes);
+        let inserted = text.get(hunk.at..hunk.at + hunk.inserted).ok_or(EnginePanic)?;
+        splices.push((start..start + hunk.deleted.chars().count(), inserted));
+        inserted_bytes += hunk.inserted;
+        deleted_bytes += hunk.deleted.len();
+    }
+    document.replace_text(&splices)
+}
+
 /// Diffs two strings by word. Within a changed word, a hunk covers only the differing characters.
-pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
+pub(crate) fn hunks(before: &str, after: &str) -> Vec<Hunk> {
     hunks_until(before, after, diff_deadline())
 }
 

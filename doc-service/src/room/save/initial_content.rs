@@ -2,7 +2,7 @@
 //! during a save, so the service does not need to open the document.
 
 use bytes::Bytes;
-use rustidocs_document::DocumentKind;
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::time::{Duration, timeout};
@@ -21,6 +21,7 @@ pub struct InitialContent {
     state: Bytes,
     /// The readable snapshot, or `None` if formula evaluation timed out.
     readable: Option<String>,
+    revision: u64,
 }
 
 impl InitialContent {
@@ -38,10 +39,14 @@ impl InitialContent {
         if weight > weight_max {
             return Err(CatalogError::TooBig(weight));
         }
-        match export::readable_snapshot_from_state(kind, &state) {
-            Err(ExportError::NotComputed) => Ok(InitialContent { state, readable: None }),
-            readable => Ok(InitialContent { state, readable: Some(readable?) }),
-        }
+
+        let document = Document::load(kind, READ_ONLY_CLIENT, &state).map_err(CatalogError::corrupt)?;
+        let revision = document.revision().map_err(CatalogError::corrupt)?;
+        let readable = match export::readable_snapshot(&document) {
+            Err(ExportError::NotComputed) => None,
+            readable => Some(readable?),
+        };
+        Ok(InitialContent { state, readable, revision })
     }
 
     /// Returns the size that the document will have in the cluster, in bytes.
@@ -66,7 +71,7 @@ impl InitialContent {
                 DocumentKind::Text => SnapshotSource::State(position),
                 DocumentKind::Sheet => SnapshotSource::Sheet,
             };
-            commands.extend(snapshot::write(id, text, &source));
+            commands.extend(snapshot::write(id, text, self.revision, &source));
         }
         commands.push(Command::new("HSET").key(id.meta_key()).arg("bytes").arg(self.state.len().to_string()));
         let log = DocumentClient::new(client, id);

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use rustidocs_calc::has_formulas;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_catalog::set_missing_fields;
-use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::update::Update;
 use rustidocs_document::users::Author;
 use rustidocs_document::{Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT};
@@ -15,21 +14,21 @@ use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, Log
 use rustidocs_runtime::client::{ClientError, Command};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
-use rustidocs_sheet::Workbook;
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
-use shared::protocol::{Message, StateVector};
+use shared::protocol::Message;
 use tokio::sync::{mpsc, oneshot};
 
+use super::capture::{Capture, Content, EncodedState};
 use super::changes::{self, SnapshotDiff};
-use super::load::{Size, is_edit};
+use super::load::{STILL_PENDING, Size, is_edit};
 use super::snapshot::{self, SnapshotSource, StoredKeys};
 use super::snapshot_edits::SnapshotEdits;
-use super::{external_write, lease};
+use super::{external_write, lease, tail};
 use crate::room::Context;
 use crate::store::catalog::{CatalogError, Meta, MetaLookup};
 use crate::store::export::{ExportError, ReplicaUse, WorkbookState};
-use crate::store::history::archive::TrimmedLog;
+use crate::store::history::archive::{self, TrimmedLog};
 use crate::store::memory;
 use crate::store::webhooks::{EventType, Subject};
 
@@ -69,7 +68,8 @@ pub struct SaveJob {
     pub doubts_log: bool,
     /// True if the document was edited since the last save.
     pub is_modified: bool,
-    /// True if the document is closing, so the save must release the lease.
+    /// True if the document is closing, so the save must release the lease, and write the state or record the
+    /// [`tail`].
     pub is_last: bool,
     /// Channel for requests to the room.
     pub room: mpsc::Sender<SaveRequest>,
@@ -104,58 +104,6 @@ pub enum SaveRequest {
         /// The content.
         reply: oneshot::Sender<Capture>,
     },
-}
-
-/// A point-in-time copy of a document's content.
-#[derive(Debug)]
-pub struct Capture {
-    content: Content,
-    state: Option<EncodedState>,
-    /// The edits in `content` that no save has found in the log, or `None` if they cannot be listed.
-    unlogged: Option<Vec<Bytes>>,
-}
-
-#[derive(Debug)]
-enum Content {
-    Text(String),
-    Sheet(Box<WorkbookState>),
-}
-
-#[derive(Debug)]
-struct EncodedState {
-    update: Bytes,
-    known: StateVector,
-    /// Updates with missing dependencies. They are not part of the state, so the log must keep them.
-    waiting: Vec<Vec<u8>>,
-    least_weight: usize,
-}
-
-impl Capture {
-    /// Captures a document's content. With the state, the run time is proportional to the document's size in
-    /// memory. `unlogged` comes from [`Room::unlogged_edits`](crate::room::Room::unlogged_edits).
-    ///
-    /// # Errors
-    ///
-    /// Fails if the document is corrupt.
-    pub fn from_document(
-        document: &mut Document,
-        with_state: bool,
-        unlogged: Option<Vec<Bytes>>,
-    ) -> Result<Capture, EnginePanic> {
-        let content = match document.kind() {
-            DocumentKind::Text => Content::Text(document.cached_plain_text()?),
-            DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?.into())),
-        };
-        let encode = || {
-            Ok(EncodedState {
-                update: document.encode_since(&StateVector::new())?.into(),
-                known: document.state_vector(),
-                waiting: document.pending_updates().map(<[u8]>::to_vec).collect(),
-                least_weight: document.min_weight(),
-            })
-        };
-        Ok(Capture { content, state: with_state.then(encode).transpose()?, unlogged })
-    }
 }
 
 /// Result of a save.
@@ -226,10 +174,13 @@ impl SaveJob {
             _ => {}
         }
         if stored.has_external_write().await? {
-            Box::pin(external_write::ingest(&self.context.catalog, &self.context.memory, &self.id)).await?;
+            Box::pin(external_write::ingest(&self.context, &self.id)).await?;
             return Err(SaveAbort::Again);
         }
 
+        if self.is_last && !(has_lease && self.can_keep_tail(&stored)) {
+            self.state = StateRequirement::Urgent;
+        }
         let with_state =
             self.state == StateRequirement::Urgent || (has_lease && self.state == StateRequirement::Wanted);
         let read_from = self.position;
@@ -252,7 +203,7 @@ impl SaveJob {
         let is_sheet = self.options.kind == DocumentKind::Sheet;
         let copy_bytes = if with_state || is_sheet { self.weight } else { 0 };
         let permit = self.context.memory.reserve_copy(copy_bytes).await?;
-        let Capture { content, state, unlogged } = self.capture(with_state).await?;
+        let Capture { content, revision, state, unlogged } = self.capture(with_state).await?;
         let source = match unlogged {
             _ if is_sheet => SnapshotSource::Sheet,
             _ if with_state => SnapshotSource::State(self.position),
@@ -263,7 +214,7 @@ impl SaveJob {
                 return Err(SaveAbort::Again);
             }
         };
-        let (mut commands, differs) = self.snapshot_commands(&stored, content, source).await?;
+        let (mut commands, differs) = self.snapshot_commands(&stored, content, revision, source).await?;
 
         let mut size = None;
         let mut is_upload_due = false;
@@ -282,6 +233,8 @@ impl SaveJob {
             let (writes, written) = self.state_commands(state).await?;
             commands.extend(writes);
             size = Some(written);
+        } else if self.is_last {
+            commands.extend(Box::pin(self.tail_commands(&log, &stored)).await?);
         }
         drop(permit);
 
@@ -404,9 +357,14 @@ impl SaveJob {
         // An open replica already has the cells, which the room would have to decode one by one.
         if self.options.kind == DocumentKind::Sheet
             && !with_state
-            && let Some(live) = self.replica_state(ReplicaUse::IfOpen).await
+            && let Some((revision, live)) = self.replica_state(ReplicaUse::IfOpen).await
         {
-            return Ok(Capture { content: Content::Sheet(Box::new(live)), state: None, unlogged: None });
+            return Ok(Capture {
+                content: Content::Sheet(Box::new(live)),
+                revision,
+                state: None,
+                unlogged: None,
+            });
         }
         self.request(|reply| SaveRequest::Capture { with_state, reply }).await
     }
@@ -416,14 +374,16 @@ impl SaveJob {
         &self,
         stored: &StoredKeys,
         content: Content,
+        revision: u64,
         source: SnapshotSource,
     ) -> Result<(Vec<Command>, bool), SaveAbort> {
         let id = self.id.clone();
         let kind = self.options.kind;
         let old = stored.readable().clone();
-        let readable = match content {
-            Content::Text(text) => text,
-            Content::Sheet(workbook) => match self.csv(*workbook).await {
+        let old_revision = stored.revision().filter(|old| *old != revision);
+        let (revision, readable) = match content {
+            Content::Text(text) => (revision, text),
+            Content::Sheet(workbook) => match self.csv(revision, *workbook).await {
                 Ok(Ok(csv)) => csv,
                 // Keep the older snapshot.
                 Ok(Err(ExportError::NotComputed)) => {
@@ -438,10 +398,11 @@ impl SaveJob {
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
         // A word diff takes about as long as loading a document of this size.
         let writing = memory::run_or_offload(bytes * 8, move || {
-            let mut commands = snapshot::write(&id, &readable, &source);
+            let mut commands = snapshot::write(&id, &readable, revision, &source);
             match (kind, old.as_str()) {
                 (DocumentKind::Text, Some(old)) => {
-                    commands.extend(SnapshotDiff::from_typing(old, &readable, now_ms()).commands(&id))
+                    let diff = SnapshotDiff::from_typing(old, &readable, now_ms());
+                    commands.extend(SnapshotDiff { old_revision, ..diff }.commands(&id));
                 }
                 (DocumentKind::Text, None) => commands.push(changes::clear(&id)),
                 (DocumentKind::Sheet, _) => {}
@@ -451,20 +412,25 @@ impl SaveJob {
         Ok(writing.await?)
     }
 
-    /// Returns a workbook snapshot that is at least as recent as the capture. Prefers the replica's values,
-    /// because the replica only recalculates what has changed.
-    async fn csv(&self, captured: WorkbookState) -> Result<Result<String, ExportError>, task::JoinError> {
+    /// Returns a workbook snapshot that is at least as recent as the capture, with its revision. Prefers the
+    /// replica's values, because the replica only recalculates what has changed.
+    async fn csv(
+        &self,
+        revision: u64,
+        captured: WorkbookState,
+    ) -> Result<Result<(u64, String), ExportError>, task::JoinError> {
         let check = move || {
             let needs_values = captured.checkpoint.is_none() && has_formulas(&captured.workbook);
             (needs_values, captured)
         };
         let (needs_values, captured) = task::spawn_blocking(check).await?;
         let live = if needs_values { self.replica_state(ReplicaUse::Open).await } else { None };
-        task::spawn_blocking(move || live.unwrap_or(captured).readable_snapshot()).await
+        let (revision, workbook) = live.unwrap_or((revision, captured));
+        task::spawn_blocking(move || Ok((revision, workbook.readable_snapshot()?))).await
     }
 
-    /// Returns the replica's workbook once it has the same revision as the room.
-    async fn replica_state(&self, usage: ReplicaUse) -> Option<WorkbookState> {
+    /// Returns the replica's revision and workbook once it has the same revision as the room.
+    async fn replica_state(&self, usage: ReplicaUse) -> Option<(u64, WorkbookState)> {
         if !self.has_clients {
             return None;
         }
@@ -473,7 +439,7 @@ impl SaveJob {
                 sleep(Duration::from_millis(pause_ms)).await;
                 let (revision, state) = self.context.live_workbooks.state(&self.id, usage).await?;
                 if revision == self.request(SaveRequest::Revision).await.ok()?? {
-                    return Some(state);
+                    return Some((revision, state));
                 }
             }
             None
@@ -501,13 +467,37 @@ impl SaveJob {
                 Command::new("SET").key(id.state_key()).arg(StoredState::encode(covers, &update)),
                 Command::new("XTRIM").key(id.log_key()).arg("MINID").arg(covers.next().to_string()),
             ];
-            commands.extend(waiting.iter().map(|update| log.log_command(update)));
+            commands.extend(waiting.iter().map(|update| log.log_command(update).arg("a").arg(STILL_PENDING)));
             let waiting: usize = waiting.iter().map(|update| Size::from_entry(update).weight).sum();
             Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
         });
         writing.await?.ok_or_else(|| {
             SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the document state".into()))
         })
+    }
+
+    /// Returns true if the history can take the edits of a tail. Without a history, deleted text must not
+    /// stay in a closed document's keys.
+    fn can_keep_tail(&self, stored: &StoredKeys) -> bool {
+        let has_history =
+            self.context.history.as_ref().is_some_and(|history| !history.store.is_unavailable());
+        has_history && stored.history_end().is_some() && stored.state_position() == Some(self.covers)
+    }
+
+    /// Builds the commands that record the log as a tail, and add its new entries to the history.
+    async fn tail_commands(
+        &self,
+        log: &DocumentClient,
+        stored: &StoredKeys,
+    ) -> Result<Vec<Command>, SaveAbort> {
+        let mut commands = vec![tail::record(&self.id, self.covers, self.position)];
+        let from = stored.tail_end().unwrap_or(self.covers);
+        if from < self.position {
+            let mut entries = log.read_log_since(from).await?.entries;
+            entries.retain(|entry| entry.id <= self.position);
+            commands.push(archive::copy_command(&self.id, from, self.position, &entries));
+        }
+        Ok(commands)
     }
 
     /// Queues the webhooks for new edits, and moves the document to the top of the document list. Returns the

@@ -89,6 +89,10 @@ pub fn is_edit(update: &[u8]) -> bool {
     update != EMPTY
 }
 
+/// The author of a log entry that a save has copied from the trimmed log, because the update's dependencies
+/// are still missing. Such an entry is no reason to open the document again.
+pub const STILL_PENDING: &str = r#"{"pending":true}"#;
+
 /// Adds updates to a document's content, as if they were at the end of its log.
 pub(super) fn append(content: &mut CatchUp, updates: impl Iterator<Item = Bytes>) {
     let position = content.position;
@@ -196,7 +200,8 @@ pub async fn load_encoded(
     id: &DocumentId,
     found: MetaLookup,
 ) -> Result<EncodedDocument, CatalogError> {
-    let content = DocumentClient::new(client, id).load().await?;
+    let mut content = DocumentClient::new(client, id).load().await?;
+    super::tail::merge(client, id, &mut content).await?;
     let options = match found {
         MetaLookup::Document(meta) => meta.options(),
         MetaLookup::Nothing if content.state.is_some() || !content.entries.is_empty() => {

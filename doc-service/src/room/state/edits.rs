@@ -5,14 +5,16 @@ use bytes::Bytes;
 use rustidocs_document::update::Update;
 use rustidocs_document::{ApplyOutcome, UpdateValidationError};
 use rustidocs_runtime::time::Instant;
-use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
 
+use super::dependencies::Arrival;
 use super::{Effects, Publication, Room, encode_message};
 use crate::room::echo;
-use crate::room::participants::{ClockGap, ParticipantId};
+use crate::room::participants::ParticipantId;
 use crate::room::request::{NOTHING, ValidatedEdit};
-use crate::runtime::outbox::CloseReason;
+use crate::room::size::Growth;
+use crate::room::sync_status::SyncStatusQueue;
+use crate::runtime::outbox::{CloseReason, keepalive_message};
 
 impl Room {
     /// Discards a read-only client's sync reply. If the reply contains an edit, the client is notified once.
@@ -46,14 +48,18 @@ impl Room {
         if self.document.pending_updates().next().is_some() {
             // Pending edits that depend on this edit are published along with it.
             match self.document.accept_with_delta(&edit.update) {
-                Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
+                Ok((ApplyOutcome::Waits, _)) => {
+                    self.apply_incomplete(from, edit, Arrival::Edit, taken_edits, now, out)
+                }
                 Ok((_, delta)) => self.publish_new_part(from, delta, edit.saves, now, out),
                 Err(bad) => self.reject(from, &bad, out),
             }
             return;
         }
         match self.document.accept(&edit.update) {
-            Ok(ApplyOutcome::Waits) => self.record_gap(from, &edit.saves, taken_edits, now, out),
+            Ok(ApplyOutcome::Waits) => {
+                self.apply_incomplete(from, edit, Arrival::Edit, taken_edits, now, out)
+            }
             Ok(_) => {
                 // An empty edit only checks that all earlier edits are saved.
                 if edit.update != NOTHING {
@@ -79,48 +85,57 @@ impl Room {
         if self.disconnect_if_rejected(from, &edit, 0, now) {
             return;
         }
+        let is_last_chunk = edit.weight_behind == 0;
         match self.document.accept_with_delta(&edit.update) {
-            Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
-            Ok((_, delta)) => {
-                let known = self.document.state_vector();
-                if let Some(author) = self.participants.get_mut(from) {
-                    author.gap.take_if(|gap| known.covers(&gap.untaken));
-                }
-                self.publish_new_part(from, delta, edit.saves, now, out);
+            Ok((ApplyOutcome::Waits, _)) => {
+                self.apply_incomplete(from, edit, Arrival::Reply, taken_edits, now, out)
             }
-            Err(bad) => self.reject(from, &bad, out),
+            Ok((_, delta)) => self.publish_new_part(from, delta, edit.saves, now, out),
+            Err(bad) => return self.reject(from, &bad, out),
+        }
+        if is_last_chunk
+            && let Some(gap) = self.participants.get_mut(from).and_then(|author| author.gap.as_mut())
+            && gap.is_filled(|client| self.document.clock(client))
+        {
+            gap.needs_reply = false;
         }
     }
 
-    /// Handles an edit with a missing dependency by requesting all missing edits. `taken_edits` is the number
-    /// of the client's edits applied so far.
-    fn record_gap(
+    /// Echoes a [sync status](crate::room::sync_status) once the client's earlier edits are saved.
+    pub(super) fn on_sync_status(
         &mut self,
         from: ParticipantId,
-        untaken: &StateVector,
-        taken_edits: u64,
+        message: Bytes,
+        can_write: bool,
         now: Instant,
         out: &mut Effects,
     ) {
-        let Some(author) = self.participants.get_mut(from) else { return };
-        if let Some(gap) = &mut author.gap {
-            gap.untaken.merge(untaken);
-            // All missing edits must fit in one reply.
-            if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
-                let why = "too many clients are referenced by edits with missing dependencies";
-                self.participants.close(from, CloseReason::Rejected(why.into()));
-            }
-            return;
+        let Some(client) = self.participants.get_mut(from) else { return };
+        // The client has edits that were discarded.
+        if client.is_notified {
+            return self.participants.send(from, &[keepalive_message()]);
         }
-        author.gap = Some(ClockGap { edits_before: taken_edits, untaken: untaken.clone(), asked_at: now });
-        self.participants.send(from, &[self.sync_step_1()]);
-        self.awaits_client = true;
-        out.read_log = true;
+        if can_write && client.sync_status.is_none() {
+            client.sync_status = Some(SyncStatusQueue::default());
+            client.wants_saved = true;
+            // Once this empty edit is saved, so are the offline edits in the client's sync reply.
+            self.edit(from, ValidatedEdit::default(), now, out);
+        }
+
+        let Some(client) = self.participants.get_mut(from) else { return };
+        if client.saved_edits == client.sent_edits {
+            return self.participants.send(from, &[message]);
+        }
+        let edits = client.sent_edits;
+        if client.sync_status.as_mut().is_some_and(|statuses| statuses.push(edits, message)) {
+            // The client reconnects if its heartbeat gets no reply within 3 s, and a failover takes longer.
+            self.participants.send(from, &[keepalive_message()]);
+        }
     }
 
     /// Publishes only the new part of an update, because a sync step 2 message repeats every deletion in the
     /// document.
-    fn publish_new_part(
+    pub(super) fn publish_new_part(
         &mut self,
         from: ParticipantId,
         delta: Option<Vec<u8>>,
@@ -150,7 +165,10 @@ impl Room {
     ) {
         self.metrics.edits_received_total.inc();
         if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
-            self.in_flight.register_save_waiter(from, saves, author.applied_edits(), now);
+            // The update may span clocks that were not applied.
+            let applied =
+                saves.iter().map(|(client, clock)| (client, clock.min(self.document.clock(client))));
+            self.in_flight.register_save_waiter(from, applied.collect(), author.applied_edits(), now);
         }
         let author = match self.participants.get_mut(from) {
             Some(participant) if update != NOTHING => participant.authorship.encoded.clone(),
@@ -159,7 +177,7 @@ impl Room {
         out.publish.push(Publication { update, author });
     }
 
-    fn reject(&mut self, from: ParticipantId, bad: &UpdateValidationError, out: &mut Effects) {
+    pub(super) fn reject(&mut self, from: ParticipantId, bad: &UpdateValidationError, out: &mut Effects) {
         self.participants.close(from, CloseReason::Rejected(bad.to_string()));
         out.broken |= self.document.is_broken();
     }
@@ -174,21 +192,31 @@ impl Room {
         begun: usize,
         now: Instant,
     ) -> bool {
-        let (weight, inserts) = Update::measure(&edit.update).unwrap_or_default();
-        let growth = weight.growth() + edit.weight_behind + begun;
-        let reason = if self.document.is_broken() {
-            CloseReason::reloading()
-        } else {
-            let is_guest = self.participants.get_mut(from).is_some_and(|author| author.authorship.is_guest());
-            let only_deletes = inserts.is_empty();
-            let budget = if only_deletes { Ok(()) } else { self.size.check_budget(growth, is_guest, now) };
-            match budget.and_then(|()| self.size.admit(growth, only_deletes, now)) {
-                // A client with no new edits can stay connected even if the document is full.
-                Err(reason) if !echo::is_already_applied(&self.document, &edit.update) => reason,
-                _ => return false,
-            }
+        let is_guest = self.participants.get_mut(from).is_some_and(|author| author.authorship.is_guest());
+        let Err(reason) = self.check_size(&edit.update, edit.weight_behind + begun, is_guest, now) else {
+            return false;
         };
         self.participants.close(from, reason);
         true
+    }
+
+    /// Checks that the document is intact, and has space for an update plus `reserved` bytes of memory.
+    pub(super) fn check_size(
+        &mut self,
+        update: &[u8],
+        reserved: usize,
+        is_guest: bool,
+        now: Instant,
+    ) -> Result<(), CloseReason> {
+        if self.document.is_broken() {
+            return Err(CloseReason::reloading());
+        }
+        let (weight, inserts) = Update::measure(update).unwrap_or_default();
+        let growth = Growth { bytes: weight.growth() + reserved, only_deletes: inserts.is_empty(), is_guest };
+        match self.size.check(growth, now) {
+            // A client with no new edits can stay connected even if the document is full.
+            Err(reason) if !echo::is_already_applied(&self.document, update) => Err(reason),
+            _ => Ok(()),
+        }
     }
 }

@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use rustidocs_document::{ApplyOutcome, UpdateValidationError};
 use rustidocs_runtime::client::document::LogEntry;
-use shared::protocol::Message;
 use shared::protocol::message::encode_with_author;
 
-use super::{Effects, Room, encode_message};
+use super::{Effects, Room};
 use crate::room::request::NOTHING;
+use crate::room::writes::COMBINED_EDITS;
 
 /// Maximum total size of the unlogged edits that a snapshot records in the document's metadata, in bytes.
 /// Above this, the save writes the state instead.
@@ -22,6 +22,7 @@ impl Room {
             self.unlogged.record_logged(&entry.update);
             self.apply_entry(entry, &mut relay, out);
         }
+        self.has_read_log = true;
         self.participants.send_all(&relay);
     }
 
@@ -42,7 +43,7 @@ impl Room {
         self.unlogged.remove_contained(state);
         match self.document.merge_snapshot(state) {
             Ok(Some(delta)) => {
-                self.participants.send_all(&[encode_message(&Message::Update(&delta))]);
+                self.participants.send_all(&[encode_with_author(&delta, COMBINED_EDITS).into()]);
                 self.record_applied(&delta);
             }
             Ok(None) => {}
@@ -72,9 +73,12 @@ impl Room {
             relay.push(encode_with_author(update, author).into());
             return true;
         }
-        match self.document.apply_with_delta(update) {
+        let pending = self.pending_count();
+        let applied = self.document.apply_with_delta(update);
+        self.has_irregular_log |= !matches!(applied, Ok((ApplyOutcome::New | ApplyOutcome::Known, _)));
+        match applied {
             Ok((_, Some(delta))) => {
-                relay.push(encode_with_author(&delta, author).into());
+                relay.push(self.encode_delta(&delta, author, pending));
                 self.record_applied(&delta);
                 true
             }

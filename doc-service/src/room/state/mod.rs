@@ -7,14 +7,16 @@
 //! edits are merged, so duplicates are harmless.
 //!
 //! An edit can only be validated once its dependencies are available, so the room never relays an edit with
-//! missing dependencies. If the edit comes from a client, the room requests the dependencies instead of
-//! applying it. If it comes from the channel or the log, it is relayed as soon as it can be applied.
+//! missing dependencies. It is relayed as soon as it can be applied, and does not delay the edits that
+//! arrived with it.
 //!
 //! # Layout
 //!
 //! - `edits`: edits from the room's own clients.
+//! - `dependencies`: updates with missing dependencies.
 //! - `log`: edits from the stored log and state.
 
+mod dependencies;
 mod edits;
 mod log;
 
@@ -33,6 +35,7 @@ use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
 
 use super::authorship::Authorship;
+use super::held::HeldEdits;
 use super::in_flight::{InFlightEdits, PublicationNumber};
 use super::participants::{Broadcast, Claim, ParticipantId, Participants};
 use super::presence::{AwarenessOutcome, RoomPresence};
@@ -40,6 +43,7 @@ use super::request::{NOTHING, RoomQuery, RoomRequest, StatelessMessage};
 use super::size::DocumentSize;
 use super::unlogged::UnloggedUpdates;
 use crate::room::save::load::Size;
+use crate::room::writes::COMBINED_EDITS;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::{CloseReason, Outbox};
 
@@ -49,6 +53,9 @@ pub(super) const TICK: Duration = Duration::from_millis(100);
 /// Tick interval while only 30-second timeouts are pending.
 const SLOW_TICK: Duration = Duration::from_secs(5);
 
+/// Minimum interval between searches for expired awareness states.
+const EXPIRY_PAUSE: Duration = Duration::from_secs(1);
+
 /// Actions that the room's driver must perform, in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effects {
@@ -56,6 +63,8 @@ pub struct Effects {
     pub publish: Vec<Publication>,
     /// Awareness updates to publish on the channel only.
     pub presence: Vec<Bytes>,
+    /// Awareness updates that only repeat a state, and can be published later.
+    pub renewals: Vec<Bytes>,
     /// Stateless messages to publish on the channel only.
     pub stateless: Vec<StatelessMessage>,
     /// True if messages were missed, so the log must be read.
@@ -82,16 +91,26 @@ pub struct Room {
     pub(super) in_flight: InFlightEdits,
     metrics: Arc<Metrics>,
     opened_at: Instant,
+    presence_expired_at: Instant,
     /// The stored document. `document` is empty until this is loaded.
     stored: Option<StoredDocument>,
     pub(super) size: DocumentSize,
     /// The received edits that may be missing from the log.
     pub(super) unlogged: UnloggedUpdates,
+    /// True if the log may have entries that were rejected or changed when they were applied.
+    pub(super) has_irregular_log: bool,
     changed: bool,
     /// True if updates were dropped because too many were pending.
     pub(super) overflowed: bool,
     /// True if the room may be waiting for a client to send missing edits or respond to a liveness check.
     awaits_client: bool,
+    held: HeldEdits,
+    /// True if more held edits may be ready than one step could release.
+    is_releasing: bool,
+    /// True if a save has read the log since held edits were last released.
+    has_read_log: bool,
+    /// The document's state vector before the last reload, which may have lost edits.
+    before_reload: StateVector,
 }
 
 #[derive(Debug)]
@@ -113,12 +132,18 @@ impl Room {
             in_flight: InFlightEdits::default(),
             metrics,
             opened_at: now,
+            presence_expired_at: now,
             stored: None,
             size,
             unlogged: UnloggedUpdates::default(),
+            has_irregular_log: false,
             changed: false,
             overflowed: false,
             awaits_client: false,
+            held: HeldEdits::default(),
+            is_releasing: false,
+            has_read_log: false,
+            before_reload: StateVector::new(),
         }
     }
 
@@ -202,6 +227,9 @@ impl Room {
             RoomRequest::Edit(edit) => self.edit(from, edit, now, out),
             RoomRequest::Offline(edit) => self.apply_offline_edits(from, edit, now, out),
             RoomRequest::Resync => self.participants.send(from, &[self.sync_step_1()]),
+            RoomRequest::SyncStatus { message, can_write } => {
+                self.on_sync_status(from, message, can_write, now, out);
+            }
             RoomRequest::Stateless(stateless) => out.stateless.push(stateless),
             RoomRequest::SpeakForMany => self.presence.allow_multiple_clients(from),
             RoomRequest::Author(author) => {
@@ -249,6 +277,7 @@ impl Room {
             match Message::decode(payload) {
                 Ok(ref message @ (Message::Update(update) | Message::SyncStep2(update))) => {
                     let own = self.in_flight.mark_seen(update);
+                    let pending = self.pending_count();
                     let outcome = match own {
                         Some(edit) => {
                             self.metrics.seen.observe(now.saturating_duration_since(edit.at));
@@ -264,7 +293,7 @@ impl Room {
                         Relay::Unchanged if update == NOTHING => continue,
                         Relay::Unchanged if matches!(message, Message::Update(_)) => payload.clone(),
                         Relay::Unchanged => encode_message(&Message::Update(update)),
-                        Relay::Instead(other) => encode_with_author(&other, split_author(payload).1).into(),
+                        Relay::Instead(delta) => self.encode_delta(&delta, split_author(payload).1, pending),
                     };
                     relay.push(Broadcast { message, sender: own.and_then(|edit| edit.sender) });
                 }
@@ -311,16 +340,29 @@ impl Room {
         }
         for id in reported {
             let Some(author) = self.participants.get_mut(id) else { continue };
-            let message = Message::Saved { vector: author.saved.clone(), edits: author.saved_edits };
-            let message = encode_message(&message);
-            self.participants.send(id, &[message]);
+            let edits = author.saved_edits;
+            let message = match &mut author.sync_status {
+                Some(statuses) => statuses.take_confirmed(edits),
+                None => Some(encode_message(&Message::Saved { vector: author.saved.clone(), edits })),
+            };
+            if let Some(message) = message {
+                self.participants.send(id, &[message]);
+            }
+        }
+    }
+
+    /// Forgets the awareness states that were not renewed. Clients expire them on their own, so this needs no
+    /// timer. The driver calls it before it handles an event.
+    pub fn expire_presence(&mut self, now: Instant) {
+        if now >= self.presence_expired_at + EXPIRY_PAUSE {
+            self.presence_expired_at = now;
+            self.presence.awareness.expire(None, self.elapsed_ms(now));
         }
     }
 
     /// Removes unresponsive clients, stops waiting for lost edits, and re-requests missing ones.
     pub fn tick(&mut self, now: Instant, out: &mut Effects) {
         let ms = self.elapsed_ms(now);
-        self.presence.awareness.expire(None, ms);
         let lost = self.in_flight.take_lost(now);
         let messages: Vec<Bytes> =
             lost.iter().map(|update| encode_message(&Message::Update(update))).collect();
@@ -340,10 +382,10 @@ impl Room {
 
     /// Returns the maximum delay until the next [`Room::tick`], or `None` if no timeout is pending.
     pub fn max_tick_delay(&self) -> Option<Duration> {
-        if self.awaits_client || self.overflowed {
+        if self.awaits_client || self.overflowed || self.is_releasing {
             return Some(TICK);
         }
-        (self.in_flight.has_unseen() || !self.presence.is_empty()).then_some(SLOW_TICK)
+        self.in_flight.has_unseen().then_some(SLOW_TICK)
     }
 
     /// Reports the sizes of all queues, so that the simulation can check their limits.
@@ -355,7 +397,7 @@ impl Room {
         report_gauge("unsaved edits", unsaved);
         report_gauge("clients per room", self.participants.len());
         report_gauge("bytes queued for a client", self.participants.max_outbox_bytes());
-        report_gauge("edits with missing dependencies", self.document.pending_updates().count());
+        report_gauge("edits with missing dependencies", self.pending_count());
         report_gauge("edits since the last save", self.unlogged.count());
     }
 
@@ -364,11 +406,13 @@ impl Room {
         let relayed = self.in_flight.relayed_state_vector(&self.document.state_vector());
         match document.encode_since(&relayed) {
             Ok(delta) => {
+                self.before_reload = self.document.state_vector();
                 self.document = document;
                 self.overflowed = false;
                 self.unlogged.clear();
                 self.in_flight.clear_unseen();
-                self.participants.send_all(&[encode_message(&Message::Update(&delta)), self.sync_step_1()]);
+                let missed = encode_with_author(&delta, COMBINED_EDITS).into();
+                self.participants.send_all(&[missed, self.sync_step_1()]);
             }
             Err(_) => out.broken = true,
         }
@@ -389,7 +433,10 @@ impl Room {
         {
             participant.authorship.update_from_awareness(own);
         }
-        out.presence.extend(publish);
+        match publish {
+            Some(update) if self.presence.is_renewal(&update) => out.renewals.push(update),
+            other => out.presence.extend(other),
+        }
         if let Some(answer) = answer {
             self.participants.send(from, &[encode_message(&Message::Awareness(&answer))]);
         }
@@ -427,12 +474,15 @@ impl Room {
         self.metrics.edits_heard_total.inc();
         let (taken, relay) = match (applied, delta) {
             (ApplyOutcome::Waits, _) => {
+                // The update may be rejected or changed once its dependencies arrive.
+                self.has_irregular_log = true;
                 out.read_log = true;
                 (payload.slice_ref(update), Relay::Nothing)
             }
             // The applied update differs from the logged one, so the next save must write the state.
             // Otherwise, a later reader of the log could handle the removed part differently.
             (ApplyOutcome::Cleaned(cleaned), delta) => {
+                self.has_irregular_log = true;
                 (Bytes::copy_from_slice(&cleaned), Relay::Instead(delta.unwrap_or(cleaned)))
             }
             (ApplyOutcome::New | ApplyOutcome::Known, None) if may_repeat => return Relay::Nothing,
@@ -445,6 +495,18 @@ impl Room {
         relay
     }
 
+    /// Returns the number of updates that are waiting for their dependencies.
+    fn pending_count(&self) -> usize {
+        self.document.pending_updates().count()
+    }
+
+    /// Encodes the changes that an update has just made. If it has released pending updates, the changes
+    /// include those, and must not be attributed to its author.
+    fn encode_delta(&self, delta: &[u8], author: &[u8], pending_before: usize) -> Bytes {
+        let source = if self.pending_count() < pending_before { COMBINED_EDITS } else { author };
+        encode_with_author(delta, source).into()
+    }
+
     /// Returns true if an update may repeat earlier changes: it either contains edits that were already
     /// applied, or consists only of deletions.
     fn may_contain_duplicates(&self, update: &[u8]) -> bool {
@@ -455,6 +517,7 @@ impl Room {
     fn on_bad_update(&mut self, bad: &UpdateValidationError, out: &mut Effects) {
         tracing::debug!(%bad, "skipped an update from the channel or log");
         self.metrics.bad_messages_total.inc();
+        self.has_irregular_log = true;
         out.broken |= self.document.is_broken();
     }
 

@@ -1,5 +1,6 @@
 //! Tests which clients receive an edit and its cursor update.
 
+use rustidocs_runtime::client::document::{LogEntry, LogId};
 use shared::protocol::awareness::{self, AwarenessEntry};
 use yrs::Doc;
 
@@ -30,5 +31,30 @@ async fn author_receives_its_own_edit_and_cursor_only_on_request() {
         let removal = [encode_message(&Message::Awareness(&cursor("null")))];
         room.on_channel_messages(&removal, now, &mut out);
         assert_eq!(messages(&ana).await.unwrap(), removal);
+    }
+}
+
+#[tokio::test]
+async fn edit_is_not_credited_with_the_pending_edits_that_it_releases() {
+    for is_from_log in [false, true] {
+        let (mut room, now) = room();
+        let mut out = Effects::default();
+        let replica = Outbox::with_extras(Extras::Authors, Arc::default());
+        room.join(replica.clone(), false).unwrap();
+        messages(&replica).await.unwrap();
+
+        let doc = Doc::with_client_id(1);
+        let missed = type_text(&doc, "missed").update;
+        let later = encode_with_author(&type_text(&doc, "later").update, br#"{"name":"Ben"}"#);
+        room.on_channel_messages(&[later.into()], now, &mut out);
+        let author = Bytes::from_static(br#"{"name":"Ana"}"#);
+        if is_from_log {
+            room.read_missed(&[LogEntry { author, ..LogEntry::new(LogId::START, missed) }], &mut out);
+        } else {
+            room.on_channel_messages(&[encode_with_author(&missed, &author).into()], now, &mut out);
+        }
+
+        let relayed = messages(&replica).await.unwrap();
+        assert_eq!(Vec::from_iter(relayed.iter().map(|message| split_author(message).1)), [COMBINED_EDITS]);
     }
 }

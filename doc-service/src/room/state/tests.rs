@@ -42,7 +42,7 @@ pub(super) async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason>
     }
 }
 
-fn log(updates: &[Bytes]) -> Vec<LogEntry> {
+pub(super) fn log(updates: &[Bytes]) -> Vec<LogEntry> {
     updates
         .iter()
         .map(|update| LogEntry::new(rustidocs_runtime::client::document::LogId::START, update.clone()))
@@ -472,7 +472,7 @@ async fn timed_out_presence_is_not_sent_to_new_clients() {
     room.on_channel_messages(&[presence(5)], now, &mut Effects::default());
     let later = now + Duration::from_secs(29);
     room.on_channel_messages(&[presence(6)], later, &mut Effects::default());
-    room.tick(later + Duration::from_secs(2), &mut Effects::default());
+    room.expire_presence(later + Duration::from_secs(2));
     let newcomer = Outbox::default();
     room.join(newcomer.clone(), false).unwrap();
     assert_eq!(messages(&newcomer).await.unwrap()[1], presence(6));
@@ -512,6 +512,7 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
     let both = yrs::merge_updates_v1([&unsent.update[..], &second.update[..]]).unwrap();
     let answer = ValidatedEdit { update: both.into(), saves: second.saves, weight_behind: 0 };
     room.request(author, RoomRequest::Offline(answer), now, &mut out);
+    room.release_held(now, &mut out);
     assert_eq!(text::plain_text(&room.document).unwrap(), "never sent second");
     let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
     room.on_channel_messages(&[channel_message(published)], now, &mut Effects::default());
@@ -530,6 +531,7 @@ async fn edits_after_a_gap_are_not_counted_as_saved() {
     let doc = Doc::with_client_id(1);
     let mut ask = |request| {
         room.request(author, request, now, &mut Effects::default());
+        room.release_held(now, &mut Effects::default());
         let publication = room.in_flight.last_publication();
         room.confirm_saved(publication, now);
     };

@@ -61,8 +61,8 @@ pub enum CloseReason {
     /// 4402: the edit would exceed a budget. Contains the resource.
     #[error("the owner's {0} budget is used up: ask an administrator to raise it")]
     OverBudget(&'static str),
-    /// 4415: the client sent a text frame, but the protocol has only binary frames.
-    #[error("y-websocket messages must be sent as binary frames")]
+    /// 4415: the client sent a text frame or JSON, but the protocol has only binary frames.
+    #[error("this URL only takes binary Yjs messages: send JSON to /api/v1/documents/ID/events")]
     NotBinary,
     /// 4422: the document's data in the cluster is unreadable. Contains the reason.
     #[error("{0}")]

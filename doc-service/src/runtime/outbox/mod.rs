@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use shared::limits::OUTBOX_BYTES_MAX;
+use shared::protocol::Message;
 use tokio::sync::Notify;
 
 pub use close::{CloseReason, cluster_error_code};
@@ -93,6 +94,11 @@ pub enum WriterAction {
     Frames(VecDeque<OutboxFrame>),
     /// Send the reason and close the connection.
     Close(CloseReason),
+}
+
+/// Returns a no-op message, which is an awareness update with no entries.
+pub fn keepalive_message() -> Bytes {
+    Message::Awareness(&[0]).encode().into()
 }
 
 impl Outbox {

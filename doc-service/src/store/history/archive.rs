@@ -94,3 +94,10 @@ impl HistoryStore {
         (vec![add, Command::new("HSET").key(id.meta_key()).arg(PROGRESS_FIELD).arg(progress)], is_due)
     }
 }
+
+/// Builds the command that adds the entries after `from`, up to `to`, to the history while they stay in the
+/// log. They are archived again when they are trimmed, so the history's progress does not change.
+pub fn copy_command(id: &DocumentId, from: LogId, to: LogId, entries: &[LogEntry]) -> Command {
+    let name = HistoryPart::Edits { from, to }.to_string();
+    Command::new("HSET").key(id.history_key()).arg(name).arg(part::encode(entries))
+}

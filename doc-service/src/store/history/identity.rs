@@ -12,7 +12,7 @@ use super::HistoryStore;
 use crate::store::catalog::CatalogError;
 
 /// The store directory for markers.
-pub(super) const MARKERS: &str = "ids";
+pub(crate) const MARKERS: &str = "ids";
 
 const KEY: &str = "docs:store";
 

@@ -28,7 +28,7 @@ use crate::store::catalog::CatalogError;
 /// Timeout for one operation, including retries.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// The value of `--objects`.
+/// The value of `--objects` or `--backups`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StoreAddress {
     /// A local directory.
@@ -47,7 +47,7 @@ pub enum StoreAddress {
 pub struct Store {
     /// The store's location.
     pub address: StoreAddress,
-    pub(super) objects: Box<dyn ObjectStore>,
+    pub(crate) objects: Box<dyn ObjectStore>,
     /// The cluster's copies of new objects, for a store that may acknowledge a write too early.
     pub(super) copies: Option<Copies>,
     /// The object that must exist for any operation to succeed. See [`super::identity`].
@@ -71,7 +71,7 @@ impl FromStr for StoreAddress {
                 Ok(StoreAddress::S3 { bucket: bucket.into(), prefix: prefix.into() })
             }
             None if !text.is_empty() && !text.contains("://") => Ok(StoreAddress::Folder(text.into())),
-            _ => Err("the object store must be a directory or s3://BUCKET/PREFIX"),
+            _ => Err("expected a directory or s3://BUCKET/PREFIX"),
         }
     }
 }

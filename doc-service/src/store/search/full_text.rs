@@ -19,8 +19,11 @@ use crate::store::catalog::CatalogError;
 /// snippet.
 const EXCERPT_CHARS: (usize, usize) = (40, 140);
 
+/// Logs the cause of a failure, which may contain paths, and returns an error for the user.
 pub(super) fn search_error(why: impl fmt::Display) -> CatalogError {
-    CatalogError::Search(format!("search failed: {why}"))
+    tracing::error!(%why, "the search index failed");
+    let advice = "ask an administrator to check the server's free disk space and its log";
+    CatalogError::Search(format!("the search index is unavailable: {advice}"))
 }
 
 /// Adds a snippet to a search result, showing one of the search terms in context.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::future::try_join_all;
 use rustidocs_catalog::Catalog;
@@ -60,7 +61,11 @@ const UNFINISHED: u64 = 1;
 
 /// An index of one workspace, opened on first use.
 #[derive(Clone)]
-pub(super) struct Mirror(Arc<Mutex<State>>);
+pub(super) struct Mirror {
+    state: Arc<Mutex<State>>,
+    /// True from a failure until the next commit to disk. It can be read while the index is busy.
+    is_failing: Arc<AtomicBool>,
+}
 
 struct State {
     client: Client,
@@ -81,6 +86,7 @@ struct State {
     opens: u32,
     /// Set while the index is in memory because its directory has failed.
     retry_disk_at: Option<Instant>,
+    is_failing: Arc<AtomicBool>,
 }
 
 impl Mirror {
@@ -98,8 +104,31 @@ impl Mirror {
             audit,
             opens: 0,
             retry_disk_at: None,
+            is_failing: Arc::default(),
         };
-        Mirror(Arc::new(Mutex::new(state)))
+        Mirror { is_failing: state.is_failing.clone(), state: Arc::new(Mutex::new(state)) }
+    }
+
+    /// Returns true if the index has not been written to disk since it last failed.
+    pub(super) fn is_failing(&self) -> bool {
+        self.is_failing.load(Ordering::Relaxed)
+    }
+
+    /// Like [`Mirror::with_current`], but commits first, which makes new words searchable.
+    pub(super) async fn with_committed<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut SearchIndex) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, CatalogError> {
+        let is_failing = self.is_failing.clone();
+        let commit_first = move |index: &mut SearchIndex| {
+            index.commit()?;
+            let result = work(index)?;
+            if index.is_on_disk() {
+                is_failing.store(false, Ordering::Relaxed);
+            }
+            Ok(result)
+        };
+        self.with_current(commit_first).await
     }
 
     /// Updates the index, and then uses it on another thread.
@@ -108,7 +137,7 @@ impl Mirror {
         work: impl FnOnce(&mut SearchIndex) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, CatalogError> {
         let done = async {
-            let mut state = self.0.clone().lock_owned().await;
+            let mut state = self.state.clone().lock_owned().await;
             // Indexing continues even if the caller stops waiting.
             let updating = task::spawn(async move {
                 state.update().await?;
@@ -181,17 +210,17 @@ impl State {
         self.opens += 1;
         let entries_max = if self.has_text { MERGED_TEXTS_MAX } else { MERGED_ENTRIES_MAX };
         let opening = task::spawn_blocking(move || {
-            SearchIndex::open(directory.as_deref(), entries_max)
-                .map(|index| (index, directory.is_some()))
-                .or_else(|error| {
-                    tracing::error!(?directory, %error, "failed to open the index; keeping it in memory");
-                    SearchIndex::open(None, entries_max).map(|index| (index, false))
-                })
+            SearchIndex::open(directory.as_deref(), entries_max).or_else(|error| {
+                tracing::error!(?directory, %error, "failed to open the index; keeping it in memory");
+                SearchIndex::open(None, entries_max)
+            })
         });
-        let (index, is_on_disk) = opening.await.map_err(search_error)?.map_err(search_error)?;
+        let index = opening.await.map_err(search_error)?.map_err(search_error)?;
+        let is_on_disk = index.is_on_disk();
         self.index = Some(index);
         self.retry_disk_at =
             (self.directory.is_some() && !is_on_disk).then(|| Instant::now() + DISK_RETRY_AFTER);
+        self.is_failing.fetch_or(self.retry_disk_at.is_some(), Ordering::Relaxed);
         let stored = self.index()?.checkpoint.split_once(' ').and_then(|(_, time)| time.parse().ok());
         self.checkpoint_ms = stored.unwrap_or(0);
         Ok(())
@@ -372,6 +401,7 @@ impl State {
     ) -> Result<T, CatalogError> {
         let mut index = self.index.take().ok_or_else(|| search_error("the index is closed"))?;
         let done = task::spawn_blocking(move || work(&mut index).map(|result| (index, result))).await;
+        self.is_failing.fetch_or(!matches!(done, Ok(Ok(_))), Ordering::Relaxed);
         let (index, result) = done.map_err(search_error)?.map_err(search_error)?;
         self.index = Some(index);
         Ok(result)

@@ -105,9 +105,9 @@ impl DocumentFinder {
         loop {
             sleep(UPKEEP_PAUSE).await;
             for (name, mirror) in [(LIST_INDEX, &workspace.list), (TEXT_INDEX, &workspace.text)] {
-                let mut has_work = fs::metadata(directory.join(name)).is_ok();
+                let mut has_work = mirror.is_failing() || fs::metadata(directory.join(name)).is_ok();
                 while has_work {
-                    let erased = mirror.with_current(SearchIndex::erase).await;
+                    let erased = mirror.with_committed(SearchIndex::erase).await;
                     has_work = erased
                         .inspect_err(|error| tracing::warn!(%error, "postponed the upkeep of {name}"))
                         .unwrap_or(false);
@@ -115,6 +115,15 @@ impl DocumentFinder {
             }
             let _ = timeout(UPKEEP_INTERVAL, self.deleted.notified()).await;
         }
+    }
+
+    /// Returns true if an index cannot be written to its directory.
+    pub fn is_failing(&self) -> bool {
+        if self.directory.is_none() {
+            return false;
+        }
+        let workspace = self.workspace(DEFAULT_WORKSPACE);
+        workspace.list.is_failing() || workspace.text.is_failing()
     }
 
     /// Starts erasing deleted documents from the index files now, instead of within a minute.
@@ -217,13 +226,9 @@ impl DocumentFinder {
             access.extend(folders.keys().map(|id| Tag::SharedFolder(id)));
             filter.push(access.into_iter().map(Tag::name).collect());
         }
-        let find = move |index: &mut SearchIndex| {
-            if !query.is_empty() {
-                index.commit()?;
-            }
-            index.find_from(&filter, &query, start, limit)
-        };
-        mirror.with_current(find).await
+        let has_words = !query.is_empty();
+        let find = move |index: &mut SearchIndex| index.find_from(&filter, &query, start, limit);
+        if has_words { mirror.with_committed(find).await } else { mirror.with_current(find).await }
     }
 
     fn workspace(&self, name: &str) -> Arc<Workspace> {

@@ -47,6 +47,20 @@ async fn write_is_merged_from_the_revision_that_it_names() {
 }
 
 #[tokio::test]
+async fn edit_stays_in_its_row_when_a_write_reorders_the_table() {
+    let stage = setup();
+    let first = put_text(&stage.address(), None, "| Ben | open |\n| Carl | open |\n| Dora | open |\n");
+    let mut ana = Ws::join(&stage.address(), "plan").await;
+    ana.splice(8, 4, "paid").await;
+    ana.wait_for_echo().await;
+
+    let reordered =
+        put_text(&stage.address(), Some(&first), "| Dora | open |\n| Carl | open |\n| Ben | open |\n");
+    assert_eq!(reordered.status, 200, "{reordered:?}");
+    ana.wait_for_text("| Dora | open |\n| Carl | open |\n| Ben | paid |\n").await;
+}
+
+#[tokio::test]
 async fn write_without_a_base_replaces_the_text_and_keeps_a_version() {
     let cluster = Cluster::start_rustidocs(3, 0);
     let objects = new_object_store(cluster.dir().path());

@@ -15,13 +15,16 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
     let objects = new_object_store(cluster.dir().path());
     let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
+    create(&stage.service, json!({ "kind": "text", "id": "notes" }));
     let append = || append_row(&stage.service, "shop", &[], json!(["tea"]));
     let (stale, _) = (append(), append());
     let (api, mut honoring) = (request(&stage.service, "GET", "/openapi.json", None).json(), 0);
     for (template, operations) in api["paths"].as_object().unwrap() {
         let path = template.replace("{id}", "shop").replace("{range}", "A1").replace("{revision}", "current");
         let path = path.replace("tables/{table}", "tables/Sheet2").replace(['{', '}'], "");
+        let path = path.replace("shop/data", "notes/data");
         let (media_type, body) = match path.rsplit('/').next().unwrap() {
+            "data" => ("application/json-patch+json", r#"[{"op":"add","path":"/list/-","value":1}]"#),
             "content" => ("text/csv", "1,2"),
             "commands" => ("application/json", r#"{"commands":[{"do":"clear","range":"A:A"}]}"#),
             "revert" => {
@@ -73,7 +76,7 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
             }
         }
     }
-    assert_eq!(honoring, 9);
+    assert_eq!(honoring, 10);
     let statuses = [etag(&append()), etag(&stale)].map(|tag| {
         send_text(&stage.address(), ("GET", "/documents/shop/content"), &[("If-None-Match", tag)], "").status
     });

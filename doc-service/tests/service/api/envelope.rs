@@ -63,7 +63,7 @@ async fn every_transport_gives_the_same_answers() {
                     message["id"] = number.into();
                     socket.send(message.to_string().into()).await.unwrap();
                     let mut reply = Value::Null;
-                    while reply["id"] != number {
+                    while reply["id"] != number || reply.get("previous").is_some() {
                         reply = receive(&mut socket).await;
                     }
                     assert_eq!(reply["type"], if error.is_some() { "error" } else { "result" });

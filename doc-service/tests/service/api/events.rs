@@ -20,8 +20,8 @@ use crate::support::tokens::{seconds_from_now, token, unix_seconds, write_keys};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
-/// Server-sent events, as received by curl.
-pub(super) struct Events(ProcessLines);
+/// Server-sent events, as received by curl, and the revision of the last one.
+pub(super) struct Events(ProcessLines, Value);
 
 impl Events {
     pub(super) fn open(service: &Service, path: &str, after: &Value) -> Events {
@@ -29,13 +29,16 @@ impl Events {
             format!("http://{}/api/v1/documents/{path}", service.address()),
             format!("Last-Event-ID: {}", after.as_str().unwrap_or("")),
         );
-        Events(ProcessLines::spawn(
-            "curl",
-            &["--silent", "--no-buffer", "--max-time", "120", "--header", &header, &address],
-        ))
+        Events(
+            ProcessLines::spawn(
+                "curl",
+                &["--silent", "--no-buffer", "--max-time", "120", "--header", &header, &address],
+            ),
+            Value::Null,
+        )
     }
 
-    /// Returns the next event along with its revision.
+    /// Returns the next event other than `join` and `leave`, along with its revision.
     pub(super) fn next(&mut self) -> (Value, Value) {
         let mut id = Value::Null;
         loop {
@@ -44,12 +47,22 @@ impl Events {
                 Some(("data", json)) => {
                     let mut event: Value = serde_json::from_str(json).unwrap();
                     assert_eq!(event.as_object_mut().unwrap().remove("revision").unwrap_or_default(), id);
-                    return (event, id);
+                    if let Some(previous) = event.as_object_mut().unwrap().remove("previous") {
+                        assert!(self.1.is_null() || previous == self.1, "there is a gap before {event}");
+                    }
+                    self.1 = id.clone();
+                    if !is_presence(&event) {
+                        return (event, id);
+                    }
                 }
                 _ => {}
             }
         }
     }
+}
+
+fn is_presence(event: &Value) -> bool {
+    event["type"] == "join" || event["type"] == "leave"
 }
 
 pub(super) fn create(service: &Service, body: Value) {
@@ -73,8 +86,7 @@ async fn text_events_are_delivered_across_instances() {
     let link = ask("POST", "/documents/notes/links", json!({ "role": "write" })).json();
     let path = format!("notes/events?token={}", link["address"].as_str().unwrap().split_once('#').unwrap().1);
     let content = |text| json!({ "type": "content", "author": null, "text": text });
-    let by_ana =
-        |delta| json!({ "type": "change", "author": { "id": "ana", "name": "Ana" }, "delta": delta });
+    let by_ana = |delta| json!({ "type": "change", "author": { "id": "ana", "name": "Ana" }, "origin": "editor", "delta": delta });
 
     let mut events = Events::open(&other, &path, &Value::Null);
     assert_eq!(events.next().0, content("🙂 tea"));
@@ -104,7 +116,17 @@ async fn text_events_are_delivered_across_instances() {
     assert_eq!(events.next().0["code"], "no_document");
 }
 
+/// Returns the next message other than `join` and `leave`.
 pub(super) async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
+    loop {
+        let message = receive_any(socket).await;
+        if !is_presence(&message) {
+            return message;
+        }
+    }
+}
+
+pub(super) async fn receive_any(socket: &mut WebSocketStream<TcpStream>) -> Value {
     loop {
         if let Message::Text(json) = timeout(wait::TIMEOUT, socket.next()).await.unwrap().unwrap().unwrap() {
             return serde_json::from_str(&json).unwrap();

@@ -1,6 +1,7 @@
 //! Runs the programs in `examples/`.
 
 use std::path::Path;
+use std::process::Command;
 
 use rustidocs_runtime::testing::{Cluster, npm, ports, wait};
 use serde_json::{Value, json};
@@ -58,6 +59,68 @@ fn tiptap_example_works_end_to_end() {
     let path = "/documents/handbook/content?as=html";
     let html = send(&stage.address(), "GET", path, &[("authorization", &format!("Bearer {reader}"))], None);
     assert_eq!(html.body.trim(), "<p>Tea &amp; cake</p>");
+}
+
+#[test]
+fn hocuspocus_import_copies_verifies_and_can_be_repeated() {
+    let folder = Path::new(EXAMPLES).join("hocuspocus-import");
+    npm::install(&folder);
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let database = cluster.dir().path().join("hocuspocus.sqlite");
+    let load = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])";
+    let dump = include_str!("../../hocuspocus/database.sql");
+    assert!(Command::new("python3").args(["-c", load]).arg(&database).arg(dump).status().unwrap().success());
+    let keys = write_keys(cluster.dir().path());
+    let stage = ServiceFixture::with_cluster(cluster, &keys.each_ref().map(String::as_str));
+    let admin = token(json!({ "everything": true, "role": "admin" }));
+    let import = |token: &str| {
+        let mut command = Command::new("node");
+        command.arg(folder.join("import.mjs")).arg(&database).arg(format!("http://{}", stage.address()));
+        let output = command.env("RUSTIDOCS_TOKEN", token).output().unwrap();
+        (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    };
+    let authorization = format!("Bearer {admin}");
+    let call = |method, path: &str, body| {
+        send(&stage.address(), method, path, &[("authorization", &authorization)], body)
+    };
+    let read = |id: &str, format: &str| call("GET", &format!("/documents/{id}/content?as={format}"), None);
+    call("POST", "/documents", Some(json!({ "kind": "text", "id": "taken", "content": "Ours" })));
+
+    let (status, printed) = import("wrong");
+    assert!(status == Some(2) && printed.contains("RUSTIDOCS_TOKEN"), "{printed}");
+
+    let (status, printed) = import(&admin);
+    assert_eq!(status, Some(1), "{printed}");
+    for line in [
+        "9 copied, 0 already there, 3 failed",
+        r#"failed "page{1}": a document id cannot contain '{'"#,
+        "a document id must be at most 200 bytes",
+        r#"failed "taken": a different document has this id"#,
+        r#"copied "incomplete" (without the pending updates"#,
+    ] {
+        assert!(printed.contains(line), "{line}: {printed}");
+    }
+    for (id, text) in [
+        ("team%2F2027%2Fplan", "team/2027/plan"),
+        ("Caf%C3%A9%20%E2%98%95%20100%25%20a%2Bb%3Fc%23d%26e", "Café ☕ 100% a+b?c#d&e"),
+        ("..", ".."),
+        ("%20padded%20", " padded "),
+        ("42", "42"),
+        ("incomplete", "visible"),
+        ("taken", "Ours"),
+    ] {
+        assert_eq!(read(id, "text").body, text);
+    }
+    assert_eq!(read("tiptap", "html").body.trim(), "<p><strong>Tea</strong> and cake</p>");
+    assert!(read("board", "json").body.contains("quince"));
+    assert!(read("versions", "yjs").body.contains("old "), "snapshots need the deleted text");
+
+    let append = json!({ "commands": [{ "do": "append", "text": "!" }] });
+    assert_eq!(call("POST", "/documents/42/commands", Some(append)).status, 200);
+    let edited = read("42", "text").body;
+    let (_, printed) = import(&admin);
+    assert!(printed.contains("0 copied, 9 already there, 3 failed"), "{printed}");
+    assert_eq!(read("42", "text").body, edited);
 }
 
 #[test]

@@ -255,8 +255,8 @@ async fn api_rejects_invalid_query_parameters() {
     {
         assert_eq!(ask(line).status, 200, "{line}");
     }
-    let closed = Ws::connect(&stage.address(), "notes?tokn=1").await.wait_closed().await;
-    assert!(closed.code == 4404 && closed.reason.contains("tokn"), "{closed:?}");
+    let closed = Ws::connect(&stage.address(), "notes?saved=perhaps").await.wait_closed().await;
+    assert!(closed.code == 4404 && closed.reason.contains("perhaps"), "{closed:?}");
 }
 
 #[test]

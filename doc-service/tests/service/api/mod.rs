@@ -2,6 +2,7 @@
 
 mod bases;
 mod changes;
+mod concurrent;
 mod conditions;
 mod control;
 mod envelope;
@@ -11,11 +12,16 @@ mod examples;
 mod http;
 mod logging;
 mod mcp;
+mod mcp_tasks;
 mod paging;
+mod redis;
 mod replica;
 mod revisions;
 mod roots;
 mod routing;
+mod set;
+mod shared_types;
+mod socket;
 mod write_back;
 
 use std::collections::BTreeMap;

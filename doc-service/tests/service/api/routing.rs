@@ -17,14 +17,14 @@ const REQUIRED_ROLES: [(&str, &str); 4] = [
     (
         "read",
         "copy_document draw_chart follow_events list_charts list_comments list_records list_references \
-         list_roots list_tables mark_document_opened read_content read_document read_document_access \
-         read_excerpt read_picture read_values star_document unstar_document",
+         list_roots list_tables mark_document_opened read_content read_data read_document \
+         read_document_access read_excerpt read_picture read_values star_document unstar_document",
     ),
     ("comment", "change_comments"),
     (
         "write",
         "add_picture add_records convert_paste delete_records list_changes list_conflicts list_revisions \
-         name_revision read_revision restore_revision revert_edits run_commands update_document \
+         name_revision patch_data read_revision restore_revision revert_edits run_commands update_document \
          update_records upsert_records write_content write_values",
     ),
     (

@@ -5,14 +5,19 @@
 
 use rustidocs_document::text::contents::Contents;
 use rustidocs_document::{ApplyOutcome, Document, DocumentKind, text};
-use rustidocs_runtime::testing::test_seeds;
+use rustidocs_runtime::testing::{test_seeds, wait};
 use serde_json::{Value, json};
 
+use crate::support::fixture::{ServiceFixture, start_service_on};
+use crate::support::http::request;
 use crate::support::yjs::Yjs;
 
 /// Number of histories that each of the four tests generates, in normal and deep test runs.
 const HISTORIES: (u64, u64) = (28, 112);
 const STEPS: u64 = 60;
+
+/// Number of histories that are sent to running services, in normal and deep test runs.
+const DELIVERED_HISTORIES: (u64, u64) = (24, 96);
 
 fn bytes(hex: &Value) -> Vec<u8> {
     let digits = hex.as_str().unwrap();
@@ -85,4 +90,28 @@ fn accepts_yjs_14_histories_in_any_order() {
 #[test]
 fn accepts_additional_yjs_14_histories_in_any_order() {
     check_histories("y14", 1_000);
+}
+
+#[test]
+fn histories_delivered_out_of_order_to_two_services_end_equal_to_yjs() {
+    let stage = ServiceFixture::rustidocs();
+    let second = start_service_on(&stage.cluster, &[]);
+    let addresses = [stage.address(), second.address()];
+    let mut yjs = Yjs::run(&["histories.mjs", "yjs"]);
+    for seed in test_seeds(DELIVERED_HISTORIES.0, DELIVERED_HISTORIES.1) {
+        let document = format!("history-{seed}");
+        let new = json!({ "kind": "text", "id": document });
+        assert_eq!(request(&stage.service, "POST", "/documents", Some(new)).status, 201);
+        let updates = yjs.call("make", json!({ "seed": seed, "steps": STEPS }))["updates"].take();
+
+        yjs.call(
+            "deliver",
+            json!({ "seed": seed, "addresses": addresses, "document": document, "updates": updates }),
+        );
+        for address in &addresses {
+            wait::until(&format!("{document} on {address} equals the document that Yjs builds"), || {
+                yjs.call("compareWith", json!({ "address": address, "document": document })).is_null()
+            });
+        }
+    }
 }

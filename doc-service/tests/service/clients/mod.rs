@@ -4,6 +4,7 @@ mod editors;
 mod histories;
 mod hocuspocus;
 mod hostile;
+mod providers;
 mod resp_only;
 mod well_behaved;
 mod yjs;

@@ -2,6 +2,7 @@
 
 use rustidocs_runtime::testing::{TestDir, wait};
 use serde_json::{Value, json};
+use sha1::{Digest, Sha1};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::team::{TestUser, start_fixture};
@@ -46,9 +47,16 @@ fn call(stage: &ServiceFixture, command: &str) {
     assert!(stage.cluster.node(stage.cluster.owner_of(argv[1])).connect().call(&argv).as_error().is_none());
 }
 
+/// Writes a snapshot as the service does, so that it does not count as an edit.
+fn store_snapshot(stage: &ServiceFixture, id: &str, text: &str) {
+    let digest = Sha1::digest(text);
+    call(stage, &format!("HSET doc:{{{id}}}:meta snapshot {digest:x} snapshot_bytes {}", text.len()));
+    call(stage, &format!("SET doc:{{{id}}} {text}"));
+}
+
 fn store_document(stage: &ServiceFixture, id: &str, time: u64, text: &str) {
     call(stage, &format!("HSET doc:{{{id}}}:meta created 1 modified {time}"));
-    call(stage, &format!("SET doc:{{{id}}} {text}"));
+    store_snapshot(stage, id, text);
     call(stage, &format!("ZADD docs:{{default}} {time} {id}"));
 }
 
@@ -74,7 +82,7 @@ fn index_on_disk_catches_up_after_a_restart_and_is_only_used_with_its_cluster() 
     call(&stage, "DEL doc:{doomed} doc:{doomed}:meta");
     call(&stage, "ZREM docs:{default} doomed");
     store_document(&stage, "edited", rustidocs_runtime::time::now_ms(), "cake");
-    call(&stage, "SET doc:{kept} unread");
+    store_snapshot(&stage, "kept", "unread");
     stage.service.start();
     wait::until("the document is erased without a search", || !is_on_disk("doomed"));
     assert_eq!(titles(&root, "search=cake"), ["edited"]);

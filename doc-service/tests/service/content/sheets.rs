@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, SheetDocument};
 use serde_json::{Value, json};
-use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX};
+use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
 use shared::protocol::Message;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
@@ -335,7 +335,22 @@ async fn misbehaving_client_does_not_affect_other_users() {
     let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
-    let mut mallory = Browser::open(&address, "budget", "Mallory").await;
+    // Like a real browser, Ana keeps answering pings. Otherwise, she would be disconnected as idle.
+    let keep_reading = async {
+        loop {
+            ana.receive().await.expect("Ana should stay connected");
+        }
+    };
+    tokio::select! {
+        () = send_invalid_messages(&address) => {}
+        () = keep_reading => {}
+    }
+    ana.type_into("A1", "still here").await;
+    assert_eq!(ana.text("A1"), "still here");
+}
+
+async fn send_invalid_messages(address: &str) {
+    let mut mallory = Browser::open(address, "budget", "Mallory").await;
     for nonsense in [
         json!({}),
         json!({ "do": "explode" }),
@@ -366,26 +381,31 @@ async fn misbehaving_client_does_not_affect_other_users() {
         mallory.perform(action.clone()).await;
         assert_eq!(mallory.notes.last().unwrap()["code"], code, "{action}");
     }
-    // Mallory sends as fast as possible, and reads nothing.
-    for number in 0..2 * SHEET_MESSAGES_BURST_MAX {
-        let text = format!("{number}");
-        mallory
-            .send_json(
-                json!({ "n": 100 + number, "do": "type", "sheet": "s0", "cell": [5, 5], "text": text }),
-            )
-            .await;
-    }
-    ana.type_into("A1", "still here").await;
-    let last = (2 * SHEET_MESSAGES_BURST_MAX - 1).to_string();
-    assert_ne!(ana.text("F6"), last, "Ana's edit was queued behind all of Mallory's");
-    assert_eq!(ana.text("A1"), "still here");
     mallory.send(Frame::Binary(vec![0, 1, 2].into())).await;
     assert_eq!(mallory.wait_closed().await.code, 4400);
-    let mut long = Browser::open(&address, "budget", "Long").await;
+    let mut long = Browser::open(address, "budget", "Long").await;
     long.send(Frame::Text("x".repeat(SHEET_MESSAGE_BYTES_MAX + 1).into())).await;
     assert_eq!(long.wait_closed().await.code, 4413);
-    ana.type_into("A2", "and here").await;
-    assert_eq!(ana.text("A2"), "and here");
+}
+
+#[tokio::test]
+async fn edit_is_not_queued_behind_another_clients_flood() {
+    let stage = setup();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    let mut mallory = Browser::open(&stage.address(), "budget", "Mallory").await;
+    // Mallory sends as many edits as the rate limit allows in 30 s, and reads nothing.
+    let last = SHEET_MESSAGES_BURST_MAX + 30 * SHEET_MESSAGES_PER_SECOND_MAX;
+    for number in 1..=last {
+        let text = number.to_string();
+        mallory
+            .send_json(json!({ "n": number, "do": "type", "sheet": "s0", "cell": [5, 5], "text": text }))
+            .await;
+    }
+
+    ana.wait("the flood has begun", |ana| !ana.text("F6").is_empty()).await;
+    ana.type_into("A1", "still here").await;
+    assert_eq!(ana.text("A1"), "still here");
+    assert_ne!(ana.text("F6"), last.to_string());
 }
 
 #[tokio::test]

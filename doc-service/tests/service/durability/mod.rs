@@ -5,6 +5,8 @@ mod disk;
 mod lease;
 mod outage;
 mod race;
+mod redis_clients;
 mod saving;
 mod slot_migration;
+mod tail;
 mod two_services;

@@ -3,17 +3,19 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use doc_service::room::save::capture::Capture;
 use doc_service::room::save::external_write;
-use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
+use doc_service::room::save::job::{SaveJob, SaveOutcome, SaveRequest, StateRequirement};
 use doc_service::room::save::load::{self, Size};
-use doc_service::room::save::snapshot::StoredKeys;
+use doc_service::room::save::snapshot::{SnapshotSource, StoredKeys, write};
 use doc_service::room::save::ticker::SaveSchedule;
 use doc_service::room::size::DocumentSize;
+use doc_service::room::writes::{Batch, Edit, WriteTurn, mark_snapshot_pending};
 use doc_service::room::{Context, Effects, Room, RoomRequest, ValidatedEdit};
 use doc_service::runtime::outbox::Outbox;
 use doc_service::store::catalog::Catalog;
 use doc_service::store::memory::MemoryBudget;
-use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, text};
 use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::testing::Cluster;
@@ -45,6 +47,7 @@ impl TestRoom {
             holder: "one of two".into(),
             schedule: Arc::new(SaveSchedule::new(Duration::ZERO, Instant::now())),
             list_changes: Default::default(),
+            renewals: Default::default(),
             idle_after: Duration::ZERO,
         };
         let size = DocumentSize::new(context.memory.reserve(), Size::default(), Size::default()).unwrap();
@@ -133,8 +136,7 @@ impl Store {
     /// Overwrites the snapshot and merges the new value.
     async fn set(&self, text: &str) {
         self.client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
-        let catalog = Catalog::new(self.client.clone());
-        external_write::ingest(&catalog, &MemoryBudget::new(1 << 30), &notes()).await.unwrap();
+        external_write::ingest(&TestRoom::new(&self.client).context, &notes()).await.unwrap();
     }
 
     fn text(&self) -> String {
@@ -185,6 +187,31 @@ async fn external_write_during_save_is_applied_once() {
     store.assert_snapshot("count 2").await;
     store.set("count 3").await;
     assert_eq!(store.text(), "count 3");
+}
+
+#[tokio::test]
+async fn save_completes_an_external_write_that_was_committed_but_not_published() {
+    let store = Store::start().await;
+    let mut room = TestRoom::new(&store.client);
+    deliver(&mut room.room, &append_text(&new_doc(), "count 1"));
+    room.save(StateRequirement::Urgent, async |_| {}).await;
+
+    // The service fails after it has committed the edit, together with the snapshot.
+    let (keys, _) = StoredKeys::read(&store.client, &notes(), Vec::new()).await.unwrap();
+    let content = DocumentClient::new(&store.client, &notes()).load().await.unwrap();
+    let mut document = TextDocument::load(7, &content.state.unwrap().update).unwrap();
+    let updates = Vec::from_iter(document.splice(6, 1, "2", 0).unwrap().into_iter().map(Bytes::from));
+    let source = SnapshotSource::Edits(keys.snapshot_edits().with_logged(&updates));
+    let mut commands = write(&notes(), "count 2", document.document().revision().unwrap(), &source);
+    commands.push(mark_snapshot_pending(&notes()));
+    let edits = updates.into_iter().map(|update| Edit { update, source: Bytes::new() }).collect();
+    let mut turn = WriteTurn::acquire(&store.client, &notes()).await.unwrap();
+    turn.commit(&Batch { edits, answers: Vec::new() }, commands).await.unwrap();
+    turn.release().await;
+    assert_eq!(store.text(), "count 1");
+
+    room.save(StateRequirement::None, async |_| {}).await;
+    store.assert_snapshot("count 2").await;
 }
 
 #[tokio::test]

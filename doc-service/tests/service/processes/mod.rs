@@ -26,13 +26,13 @@ use rustidocs_runtime::task;
 use rustidocs_runtime::testing::{Cluster, Service, cases, test_seed, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 
+use crate::support::faults::{Fault, FaultKind, NODES, find_replica, replication_field, wait_until_synced};
 use crate::support::http;
 use crate::support::resp::{snapshot, stored_text};
 use direct::DirectTypist;
 use oracle::{DOCUMENTS, Oracle};
 use typist::ServiceTypist;
 
-const NODES: usize = 6;
 /// Number of slot ranges that a node's log is split into.
 const RANGES: usize = 16;
 const SERVICES: usize = 2;
@@ -48,8 +48,6 @@ const WORDS_PER_SECOND_MIN: f64 = 200.0;
 /// Minimum and maximum time that the target process is down or paused, in milliseconds. The maximum is 2.5
 /// times the node timeout.
 const DOWN_MS: (u64, u64) = (500, 2_500);
-/// How long a replica is paused before its primary is killed.
-const STALL: Duration = Duration::from_millis(500);
 
 /// Returns the name of a document.
 fn document_name(document: usize) -> String {
@@ -60,65 +58,11 @@ fn env_or(name: &str, otherwise: u64) -> u64 {
     std::env::var(name).map_or(otherwise, |text| text.parse().unwrap_or_else(|_| panic!("{name}={text}")))
 }
 
-/// An injected fault.
-#[derive(Debug)]
-struct Fault {
-    /// Index of the target process. Nodes are numbered first, followed by services.
-    victim: usize,
-    how: FaultKind,
-    down: Duration,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum FaultKind {
-    Killed,
-    /// The target is killed after its replica, if any, has been paused for [`STALL`], so the replica is
-    /// missing the latest edits.
-    KilledUnheard,
-    Stopped,
-}
-
-impl Fault {
-    fn random(rng: &mut Rng) -> Fault {
-        let victim = rng.below((NODES + SERVICES) as u64) as usize;
-        let down = Duration::from_millis(DOWN_MS.0 + rng.below(DOWN_MS.1 - DOWN_MS.0));
-        let how = [FaultKind::Killed, FaultKind::KilledUnheard, FaultKind::Stopped][rng.below(3) as usize];
-        Fault { victim, how, down }
-    }
-
-    fn inject(&self, cluster: &mut Cluster, services: &mut [Service]) {
-        let service = self.victim.checked_sub(NODES);
-        match (service, self.how) {
-            (_, FaultKind::Stopped) => {
-                let process = match service {
-                    None => cluster.node(self.victim).process(),
-                    Some(service) => services[service].process(),
-                };
-                let process = process.expect("the primary should be running");
-                process.pause();
-                thread::sleep(self.down);
-                process.resume();
-            }
-            (Some(service), _) => {
-                services[service].kill();
-                thread::sleep(self.down);
-                services[service].start();
-            }
-            (None, how) => {
-                let stalled = find_replica(cluster, self.victim).filter(|_| how == FaultKind::KilledUnheard);
-                if let Some(replica) = stalled {
-                    cluster.node(replica).process().expect("the primary should be running").pause();
-                    thread::sleep(STALL);
-                }
-                cluster.node_mut(self.victim).kill();
-                if let Some(replica) = stalled {
-                    cluster.node(replica).process().expect("the primary should be running").resume();
-                }
-                thread::sleep(self.down);
-                cluster.node_mut(self.victim).start();
-            }
-        }
-    }
+fn random_fault(rng: &mut Rng) -> Fault {
+    let victim = rng.below((NODES + SERVICES) as u64) as usize;
+    let down = Duration::from_millis(DOWN_MS.0 + rng.below(DOWN_MS.1 - DOWN_MS.0));
+    let how = [FaultKind::Killed, FaultKind::KilledUnheard, FaultKind::Stopped][rng.below(3) as usize];
+    Fault { victim, how, down }
 }
 
 #[test]
@@ -158,7 +102,7 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
     let mut faults = 0;
     while began.elapsed() < Duration::from_secs(seconds) {
         let next = Instant::now() + BETWEEN_FAULTS;
-        let fault = Fault::random(&mut rng);
+        let fault = random_fault(&mut rng);
         fault.inject(&mut cluster, &mut services);
         faults += 1;
         // Inject one fault at a time, and only after the cluster has recovered enough to tolerate it without
@@ -207,13 +151,6 @@ fn config(cluster: &Cluster) -> ClientConfig {
     config
 }
 
-/// Returns a field of `INFO replication`.
-fn replication_field(cluster: &Cluster, node: usize, name: &str) -> Option<String> {
-    let info = cluster.node(node).connect().call(&["INFO", "replication"]);
-    let mut lines = info.as_str()?.lines();
-    lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned))
-}
-
 /// Describes each node's self-reported role.
 fn describe_roles(cluster: &Cluster) -> String {
     let infos = cluster.nodes().iter().map(|node| node.connect().call(&["INFO", "replication"]).to_string());
@@ -221,26 +158,10 @@ fn describe_roles(cluster: &Cluster) -> String {
     infos.chain([nodes]).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a node's replica, if any.
-fn find_replica(cluster: &Cluster, primary: usize) -> Option<usize> {
-    let port = cluster.node(primary).port().to_string();
-    (0..NODES).find(|node| replication_field(cluster, *node, "master_port").as_ref() == Some(&port))
-}
-
 /// Returns the replica of a primary.
 fn replica_of(cluster: &Cluster, primary: usize) -> usize {
     let replica = find_replica(cluster, primary);
     replica.unwrap_or_else(|| panic!("node {primary} has no replica: {}", describe_roles(cluster)))
-}
-
-/// Waits until every shard has a primary and a replica in sync.
-fn wait_until_synced(cluster: &Cluster) {
-    wait::until("every shard is in sync", || {
-        let in_sync =
-            |node: &usize| replication_field(cluster, *node, "in_sync_copies").as_deref() == Some("2");
-        (0..NODES).filter(in_sync).count() == 3
-    });
-    cluster.wait_until_healthy();
 }
 
 /// Checks that a replica receives only the writes that it missed while it was down.

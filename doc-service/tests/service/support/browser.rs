@@ -132,13 +132,14 @@ impl Browser {
 
     /// Waits until the service closes the connection.
     pub(crate) async fn wait_closed(&mut self) -> SocketClosed {
-        loop {
-            if let Err(closed) =
-                timeout(TIMEOUT, self.receive()).await.expect("the service should close the connection")
-            {
-                return closed;
+        let closing = async {
+            loop {
+                if let Err(closed) = self.receive().await {
+                    return closed;
+                }
             }
-        }
+        };
+        timeout(WAIT_MAX, closing).await.expect("the service should close the connection")
     }
 
     /// Receives the next message.

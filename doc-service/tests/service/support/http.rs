@@ -59,6 +59,16 @@ pub(crate) fn send_text(
     headers: &[(&str, &str)],
     body: &str,
 ) -> TestResponse {
+    send_bytes(address, (method, path), headers, body.as_bytes())
+}
+
+/// Like [`send`], but with a binary body.
+pub(crate) fn send_bytes(
+    address: &str,
+    (method, path): (&str, &str),
+    headers: &[(&str, &str)],
+    body: &[u8],
+) -> TestResponse {
     let defaults = [("content-type", "application/json"), ("host", address)];
     let defaults = defaults.iter().filter(|(default, _)| headers.iter().all(|(name, _)| name != default));
     let length = body.len();
@@ -70,7 +80,7 @@ pub(crate) fn send_text(
     let peer = stream.peer_addr().unwrap();
     let mut stream = RecordedStream::new(stream, peer);
     stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
-    stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
+    stream.write_all(&[request.as_bytes(), b"\r\n", body].concat()).unwrap();
     let mut answer = Vec::with_capacity(8 * 1024);
     stream.read_to_end(&mut answer).unwrap();
     TestResponse::read(&String::from_utf8_lossy(&answer))

@@ -2,6 +2,8 @@
 
 pub(crate) mod blocking;
 pub(crate) mod browser;
+pub(crate) mod channel;
+pub(crate) mod faults;
 pub(crate) mod fixture;
 pub(crate) mod http;
 pub(crate) mod lines;

@@ -32,8 +32,8 @@ export type ClusterReport = { last_backup?: Timestamp | null, machines: Array<Ma
 export type ColumnRef = string | { name: string }
   | { index: Index }
 export type Command = (Operation) & ({ sheet?: string })
-export type CommandEnvelope = { commands: Array<AnyCommand>, idempotency_key?: string | null, if_match?: string | null, locale?: string | null }
-export type CommandResult = { added?: number | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, unlisted?: boolean | null }
+export type CommandEnvelope = { base?: string | null, commands: Array<AnyCommand>, idempotency_key?: string | null, if_match?: string | null, locale?: string | null }
+export type CommandResult = { added?: number | null, chart?: string | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult>, revision: string }
 export type Comment = { author: Author, edited?: boolean, id: string, imported?: boolean, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: Timestamp }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }
@@ -73,10 +73,13 @@ export type DocumentList = (DocumentSummaryPage) & ({ may_create: boolean, role:
 export type DocumentSummary = (Meta) & ({ excerpt?: string | null, role: AccessRole, starred?: boolean })
 export type DocumentSummaryPage = { data: Array<DocumentSummary>, next_cursor: string | null }
 export type ErrorCode = "invalid" | "unsupported_header" | "not_found" | "method" | "not_acceptable" | "timeout" | "conflict" | "too_large" | "format" | "refused" | "upgrade_required" | "rate_limited" | "no_token" | "invalid_token" | "token_expired" | "link_revoked" | "signed_out" | "invitation_used" | "forbidden" | "no_access" | "read_only" | "forbidden_origin" | "folder_access" | "move_changes_access" | "no_document" | "not_in_trash" | "no_version" | "no_image" | "no_root" | "no_range" | "no_table" | "no_share_link" | "no_member" | "no_access_request" | "no_webhook" | "no_asset" | "no_identity_provider" | "exists" | "unsupported_file" | "unsupported_image" | "file_locked" | "file_damaged" | "file_too_complex" | "not_a_sheet" | "no_history" | "sorted" | "too_many_files" | "full" | "file_too_large" | "image_too_large" | "over_budget" | "damaged" | "edit_conflict" | "missing_edits" | "in_progress" | "words_changed" | "suggestion_changed" | "no_comment" | "changed" | "unknown_base" | "key_reused" | "not_configured" | "name_taken" | "email_taken" | "own_account" | "invalid_owner" | "folder_exists" | "folder_in_use" | "too_many_folders" | "too_many_members" | "too_many_links" | "no_sheet" | "no_cell" | "gone" | "moved" | "beyond" | "last" | "name" | "merged" | "filtered" | "copy_again" | "formula" | "condition" | "table" | "no_link" | "no_color" | "no_number" | "uncalculated" | "not_listed" | "no_data" | "overflow" | "no_chart" | "no_conflict" | "no_header" | "no_column" | "no_record" | "key" | "id" | "empty" | "formula_column" | "no_match" | "ambiguous" | "ambiguous_reference" | "no_place" | "not_plain_text" | "rich_text" | "chart_deleted" | "deleted" | "no_numbers" | "no_coordinates" | "negative" | "too_many" | "too_many_series" | "too_narrow" | "range" | "cluster_unavailable" | "cluster_full" | "store_unavailable" | "search_unavailable" | "computing" | "reloading" | "busy" | "at_capacity" | "insufficient_memory" | "too_slow" | "shutting_down" | "unconfirmed" | "unhealthy" | "unavailable"
-export type Event = (EventPayload) & ({ author: Author | null, revision: string })
+export type Event = (EventPayload) & ({ author: Author | null, id?: unknown, origin?: Origin | null, previous?: string | null, revision: string })
 export type EventPayload = { cells?: Record<string, Record<string, CellValue>> | null, data?: Record<string, unknown> | null, sheets?: Array<string> | null, text?: string | null, type: "content" }
   | { cells?: Record<string, Record<string, CellValue>> | null, delta?: Array<Delta> | null, patch?: Array<Record<string, unknown>> | null, type: "change" }
+  | { type: "join", user: EventUser }
+  | { type: "leave", user: EventUser }
 export type EventType = "document.created" | "document.changed" | "document.deleted" | "comment.created" | "comment.changed"
+export type EventUser = { color: string, id?: string | null, name: string }
 export type Excerpt = { is_cut: boolean, range: string, rows: Array<Array<ExcerptCell>> }
 export type ExcerptCell = { align: Align, bold: boolean, text: string }
 export type FilterBy = { column: ColumnRef, condition: TypedCondition }
@@ -145,10 +148,11 @@ export type Operation = { cell: CellRef, do: "type", text: string }
   | { columns?: Array<ColumnRef>, do: "remove_duplicates", header?: boolean | null, range: RangeRef }
   | { by?: Array<FilterBy>, do: "set_filter", range: RangeRef }
   | { do: "remove_filter" }
-  | { do: "insert_chart", more?: Array<RangeRef>, range: RangeRef } | (ChartUpdate) & ({ chart: string }) & ({ do: "change_chart" }) | { chart: string, do: "delete_chart" }
+  | { do: "insert_chart", kind?: ChartKind | null, more?: Array<RangeRef>, range: RangeRef, title?: string | null } | (ChartUpdate) & ({ chart: string }) & ({ do: "change_chart" }) | { chart: string, do: "delete_chart" }
   | { conflicts: Array<string>, do: "resolve_conflicts", keep: ConflictSide }
   | { do: "paste", html?: string | null, mode?: PasteMode, range: RangeRef, text: string }
   | { do: "paint_format", from: RangeRef, from_sheet?: string | null, range: RangeRef }
+export type Origin = "editor" | "http" | "mcp" | "socket" | "redis" | "set" | "suggestion" | "restore" | "revert" | "combined"
 export type OtherRoot = { bytes: number, name: string }
 export type OtherRootPage = { data: Array<OtherRoot>, next_cursor: string | null }
 export type PageSetup = { fit?: Array<number> | null, landscape?: boolean, margins?: Array<number> | null, paper?: number, scale?: number | null }
@@ -201,7 +205,8 @@ export type TeamMemberPage = { data: Array<TeamMember>, next_cursor: string | nu
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar"
 export type TextAnchor = { after: string, before: string, end: Record<string, unknown>, quote: string, start: Record<string, unknown>, unique: boolean }
 export type TextCommand = { after?: string | null, all?: boolean, at?: number | null, before?: string | null, do: "insert", text: string }
-  | { do: "append", text: string } | (RichContent) & (RootChoice) & ({ after?: string | null }) & ({ do: "append_rich" }) | (RichContent) & ({ find: string }) & ({ do: "replace_block" }) | (TextTarget) & ({ do: "delete" }) | (TextTarget) & ({ with: string }) & ({ do: "replace" })
+  | { do: "append", text: string } | (RichContent) & (RootChoice) & ({ after?: string | null }) & ({ do: "append_rich" }) | (RichContent) & ({ find: string }) & ({ do: "replace_block" }) | { after?: string | null, before?: string | null, cells: Array<string>, do: "insert_row" }
+  | { do: "patch", patch: Array<Record<string, unknown>> } | (TextTarget) & ({ do: "delete" }) | (TextTarget) & ({ with: string }) & ({ do: "replace" })
 export type TextConflict = { base: string, current: string, line: number, written: string }
 export type TextTarget = { all?: boolean, at?: number | null, find?: string | null, length?: number | null }
 export type Thread = { anchor: CommentAnchor, closed_by?: Author | null, comments: Array<Comment>, for_me?: boolean, id: string, place?: CommentLocation | null, state: ThreadState, suggestion?: string | null }

@@ -95,7 +95,7 @@ export type Command = { sheet?: string, } & ({ "do": "type", cell: CellRef, text
   | { "do": "remove_duplicates", range: RangeRef, columns: Array<ColumnRef>, header?: boolean, }
   | { "do": "set_filter", range: RangeRef, by: Array<FilterBy>, }
   | { "do": "remove_filter" }
-  | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, }
+  | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, kind?: ChartKind, title?: string, }
   | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, cell?: CellRef, size?: [number, number], stacking?: Stacking, options?: ChartOptions, }
   | { "do": "delete_chart", chart: string, }
   | { "do": "resolve_conflicts", conflicts: Array<string>, keep: ConflictSide, }

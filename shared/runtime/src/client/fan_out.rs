@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::address::Address;
 use super::command::Command;
 use super::error::ClientError;
 use super::handle::Client;
@@ -21,17 +22,35 @@ impl Client {
     pub async fn scan(&self, pattern: &str) -> Result<Vec<Bytes>, ClientError> {
         let mut keys = Vec::new();
         for shard in self.slot_map().shards() {
-            let mut cursor = Some(Bytes::from_static(b"0"));
-            while let Some(from) = cursor {
-                let scan = Command::new("SCAN").arg(from).arg("MATCH").arg(pattern).arg("COUNT");
-                let reply = self.call(scan.int(SCAN_COUNT).on_node(&shard.primary)).await?;
-                let Some([Value::Bulk(next), Value::Array(page)]) = reply.elements() else {
-                    return Err(ClientError::unexpected_reply("SCAN", &reply));
-                };
-                keys.extend(page.iter().cloned().filter_map(Value::into_bytes));
-                cursor = (next != "0").then(|| next.clone());
+            let mut cursor = None;
+            loop {
+                keys.extend(self.scan_page(&shard.primary, pattern, &mut cursor).await?);
+                if cursor.is_none() {
+                    break;
+                }
             }
         }
         Ok(keys)
+    }
+
+    /// Returns the next page of one node's matching keys. `cursor` is `None` before the first page and after
+    /// the last one.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Client::call`].
+    pub async fn scan_page(
+        &self,
+        node: &Address,
+        pattern: &str,
+        cursor: &mut Option<Bytes>,
+    ) -> Result<Vec<Bytes>, ClientError> {
+        let scan = Command::new("SCAN").arg(cursor.as_deref().unwrap_or(b"0")).arg("MATCH").arg(pattern);
+        let reply = self.call(scan.arg("COUNT").int(SCAN_COUNT).on_node(node)).await?;
+        let Some([Value::Bulk(next), Value::Array(page)]) = reply.elements() else {
+            return Err(ClientError::unexpected_reply("SCAN", &reply));
+        };
+        *cursor = (next != "0").then(|| next.clone());
+        Ok(page.iter().cloned().filter_map(Value::into_bytes).collect())
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::address::Address;
 use super::command::{Command, Route};
 use super::config::ClientConfig;
 use super::core::{Core, Payload};
@@ -10,7 +11,7 @@ use super::document::publisher::Publishers;
 use super::error::ClientError;
 use super::nodes::Lane;
 use super::slot_map::SlotMap;
-use super::subscription::{Hub, Subscription, SubscriptionKind};
+use super::subscription::{Hub, Subscription, SubscriptionKind, WriteListener};
 use super::topology;
 use super::watch::Watches;
 use crate::time::{Instant, sleep};
@@ -115,7 +116,7 @@ impl Client {
     /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
     /// if it is not confirmed in time.
     pub async fn subscribe_sharded(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(SubscriptionKind::Sharded, channel.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Sharded, channel.as_ref(), None).await
     }
 
     /// Subscribes to a regular, cluster-wide channel on any node.
@@ -125,7 +126,7 @@ impl Client {
     /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
     /// if it is not confirmed in time.
     pub async fn subscribe(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(SubscriptionKind::Plain, channel.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Plain, channel.as_ref(), None).await
     }
 
     /// Subscribes to all regular channels matching a glob pattern, on any node.
@@ -135,7 +136,27 @@ impl Client {
     /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
     /// if it is not confirmed in time.
     pub async fn psubscribe(&self, pattern: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(SubscriptionKind::Pattern, pattern.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Pattern, pattern.as_ref(), None).await
+    }
+
+    /// Calls `on_write` with the name of every key that starts with `prefix` and is written on this node. The
+    /// subscription has no messages, and only reports interruptions. A client can track one prefix.
+    ///
+    /// The notices share their connection with the node's sharded channels, so a write that is also published
+    /// costs no additional system call. `on_write` runs in that connection's task, and must be quick.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ClientError::Server`] if the server rejects `CLIENT TRACKING`, or [`ClientError::Deadline`]
+    /// if it is not confirmed in time.
+    pub async fn track_writes(
+        &self,
+        node: &Address,
+        prefix: &str,
+        on_write: impl Fn(&[u8]) + Send + Sync + 'static,
+    ) -> Result<Subscription, ClientError> {
+        let listener = WriteListener { node: node.clone(), on_write: Arc::new(on_write) };
+        self.hub.subscribe(SubscriptionKind::Writes, prefix.as_bytes(), Some(listener)).await
     }
 
     /// The current slot map.

@@ -9,13 +9,11 @@ use doc_service::room::save::load;
 use rustidocs_document::{DocumentKind, text};
 use rustidocs_runtime::client::document::DocumentClient;
 use rustidocs_runtime::client::{Client, Command};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
-use turmoil::net::TcpStream;
 
 use super::authors;
 use crate::script::{self, Script};
-use crate::service::{self, SERVICE_PORT};
+use crate::service;
 use crate::world::World;
 
 /// Timeout for all copies to converge.
@@ -107,14 +105,9 @@ async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<
 }
 
 /// Returns the body of a successful HTTP request.
-pub(super) async fn get(service: &str, path: &str) -> Option<String> {
-    let mut stream = TcpStream::connect((service, SERVICE_PORT)).await.ok()?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: {service}\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.ok()?;
-    let (head, body) = answer.split_once("\r\n\r\n")?;
-    head.starts_with("HTTP/1.1 200").then(|| body.to_owned())
+pub(super) async fn get(host: &str, path: &str) -> Option<String> {
+    let (status, body) = service::request(host, "GET", path, "").await?;
+    (status == 200).then_some(body)
 }
 
 async fn read_stored(world: &World, client: &Client) -> Option<String> {

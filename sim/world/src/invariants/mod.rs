@@ -10,6 +10,7 @@
 //!   in order.
 //! - [`announced`]: every saved edit reaches the snapshot, the search index and a webhook.
 //! - [`snapshots`]: every snapshot identifies exactly the edits that it contains.
+//! - [`writes`]: every API write is applied exactly once, in order, and to the latest text.
 //! - [`liveness`]: saving continues while a majority is healthy.
 //! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
@@ -29,6 +30,7 @@ pub(crate) mod one_writer;
 pub(crate) mod prefix;
 pub(crate) mod saved;
 pub(crate) mod snapshots;
+pub(crate) mod writes;
 
 use std::rc::Rc;
 

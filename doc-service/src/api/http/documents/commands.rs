@@ -18,7 +18,8 @@ use crate::replica::calls::schemas::CommandResults;
 pub(crate) async fn run(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult {
     let received = request.receive(body).await?;
     let envelope = CommandEnvelope::parse(received.parse_json()?)?;
-    let call = WriteConditions::from_parts(&request.parts)?.call_for(envelope, &request.claims)?;
+    let mut call = WriteConditions::from_parts(&request.parts)?.call_for(envelope, &request.claims)?;
+    call.options.origin = request.origin();
 
     let response = request.replicas.call(&request.id, call).await?;
     let etag = etag(response.revision);

@@ -17,8 +17,8 @@ use utoipa::IntoParams;
 
 use super::request::{DocumentRequest, Editor, Reader};
 use super::upload::Binary;
-use super::{DocumentPath, export, response};
-use crate::api::http::layers::conditions::{WriteConditions, etag, header_str, parse_revision};
+use super::{DocumentPath, export, response, yjs_update};
+use crate::api::http::layers::conditions::{WriteConditions, etag, header_str};
 use crate::api::http::{HttpError, HttpResult, RequestBody};
 use crate::replica::calls::call::{ApiTask, ReadOp, Rendering, WriteOp};
 use crate::replica::calls::schemas::ReplaceResult;
@@ -47,9 +47,6 @@ pub(crate) struct ReadContentQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct WriteContentQuery {
-    /// The `ETag` of the text that this write is based on, with or without quotes. Edits made since then are
-    /// kept, and the request fails with 409 if it conflicts with them. Without a base, the text is replaced.
-    base: Option<String>,
     /// The format, for clients that cannot set `Content-Type`.
     #[serde(rename = "as")]
     format: Option<Format>,
@@ -136,23 +133,28 @@ pub(crate) async fn write(
     body: RequestBody,
 ) -> HttpResult {
     let received = request.receive(body).await?;
-    let WriteContentQuery { base, format, root, editor, sheet, locale } = query;
-    let invalid =
-        || HttpError::bad_request("`base` must be a revision, such as the ETag of an earlier response");
-    let base = base.map(|tag| parse_revision(&tag).ok_or_else(invalid)).transpose()?;
+    let WriteContentQuery { format, root, editor, sheet, locale } = query;
     let write = match format.map_or_else(|| content_type(&request.parts.headers), Ok)? {
         format @ (Format::Text | Format::Markdown | Format::Html | Format::Json) if sheet.is_none() => {
             let text = std::str::from_utf8(&received.bytes)
                 .map_err(|_| HttpError::bad_request("the text is not valid UTF-8"))?;
-            WriteOp::Text { text: text.to_owned(), base, format, target: RootChoice { root, editor } }
+            WriteOp::Text { text: text.to_owned(), format, target: RootChoice { root, editor } }
         }
         _ if root.is_some() || editor.is_some() => {
             return Err(HttpError::bad_request("only rich text has a root"));
         }
-        _ if base.is_some() => return Err(HttpError::bad_request("only text can have a base: use If-Match")),
         format => WriteOp::Content(format, received.bytes.clone(), sheet),
     };
-    request.write(write, locale.as_deref(), &received.bytes).await.map(response)
+    let is_yjs_update = matches!(write, WriteOp::Content(Format::Yjs, ..));
+    let call = request.write_call(write, locale.as_deref(), &received.bytes)?;
+    // Only a complete write can be conditional.
+    let may_apply_in_part = is_yjs_update && call.options.if_match.is_none();
+    match request.replicas.call(&request.id, call).await {
+        Err(problem) if may_apply_in_part && problem.code == ErrorCode::MissingEdits => {
+            Err(yjs_update::apply_incomplete(request, received.bytes.clone()).await)
+        }
+        result => Ok(response(result?)),
+    }
 }
 
 /// Returns the formats allowed by `Accept`, best first (RFC 9110, 12.5.1).

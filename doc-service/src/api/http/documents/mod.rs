@@ -5,6 +5,7 @@ pub(crate) mod commands;
 pub(crate) mod comments;
 pub(crate) mod conflicts;
 pub mod content;
+pub(crate) mod data;
 pub mod events;
 pub(crate) mod excerpts;
 pub mod export;
@@ -21,6 +22,7 @@ pub mod trash;
 pub mod upload;
 pub(crate) mod values;
 pub mod view;
+mod yjs_update;
 
 use std::sync::Arc;
 
@@ -160,7 +162,6 @@ pub async fn create(
         (text, format @ (None | Some(Format::Text | Format::Markdown | Format::Html | Format::Json)), _) => {
             Some(WriteOp::Text {
                 text: text.unwrap_or_default(),
-                base: None,
                 format: format.unwrap_or(Format::Markdown),
                 target,
             })

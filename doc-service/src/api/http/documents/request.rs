@@ -19,6 +19,7 @@ use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, WriteOp};
 use crate::replica::calls::{ApiCall, CallResponse};
+use crate::room::writes::Origin;
 use crate::service::Service;
 
 /// A request from a caller who has the role that the route requires.
@@ -129,9 +130,24 @@ impl DocumentRequest {
         locale: Option<&str>,
         body: &[u8],
     ) -> HttpResult<CallResponse> {
-        let call = ApiCall::new(&self.claims, locale, ApiTask::Write(write))?;
-        let call = WriteConditions::from_parts(&self.parts)?.apply_to(call, &self.parts, body)?;
-        Ok(self.replicas.call(&self.id, call).await?)
+        Ok(self.replicas.call(&self.id, self.write_call(write, locale, body)?).await?)
+    }
+
+    /// Returns the call that [`Self::write`] runs.
+    pub(crate) fn write_call(
+        &self,
+        write: WriteOp,
+        locale: Option<&str>,
+        body: &[u8],
+    ) -> HttpResult<ApiCall> {
+        let mut call = ApiCall::new(&self.claims, locale, ApiTask::Write(write))?;
+        call.options.origin = self.origin();
+        Ok(WriteConditions::from_parts(&self.parts)?.apply_to(call, &self.parts, body)?)
+    }
+
+    /// Returns the origin of the request's edits. MCP tools attach theirs to the requests that they make.
+    pub(crate) fn origin(&self) -> Origin {
+        self.parts.extensions.get().copied().unwrap_or(Origin::Http)
     }
 }
 

@@ -184,26 +184,23 @@ pub(crate) async fn restore(Editor(request, _): Editor, path: PathParam<Revision
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
 pub(crate) async fn revert(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult {
     let JsonObject(Revert { author, since }) = request.receive(body).await?.parse_json()?;
-    let DocumentRequest { service, claims, id, .. } = &request;
     let after = since.as_millis().checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
-    // Two concurrent reverts would both restore the deleted content.
-    let _only = service.reverts.acquire(Some(id.to_string().into())).await;
-    let update = changes::revert(service, claims, id, author.clone(), after).await?;
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: Some(author) };
-    roll_back(&request, WriteOp::Revert(update), undone).await
+    roll_back(&request, WriteOp::Revert(None), undone).await
 }
 
 async fn roll_back(request: &DocumentRequest, write: WriteOp, undone: RevertedEdits) -> HttpResult {
     let DocumentRequest { service, claims, id, .. } = request;
     // The URL is enough to identify a restore, whose position changes if the revision is `current`.
     let body = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
-    let answer = request.write(write, None, &body).await?;
+    let mut call = request.write_call(write, None, &body)?;
+    call.options.undone = Some(undone.clone());
+    let answer = request.replicas.call(id, call).await?;
+
     let detail = match &undone.by {
         Some(author) => format!("reverted edits by {}", author.name.as_deref().unwrap_or("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),
     };
-    let marker = Marker { undone: Some(undone), author: claims.author(), ..Marker::default() };
-    versions::create_version(service, id, &marker).await?;
     service.auth.audit.record(claims, AuditAction::Restored, Some(id), detail).await;
     Ok(response(answer))
 }

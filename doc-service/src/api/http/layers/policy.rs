@@ -3,10 +3,12 @@
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::Next;
 use rustidocs_runtime::time::{Duration, timeout};
+use shared::error_code::ErrorCode;
 use shared::limits::HTTP_BODY_BYTES_MAX;
 
 use super::conditions;
 use crate::api::http::{HttpError, HttpResult};
+use crate::replica::calls::Problem;
 
 /// Timeout for handling a request, measured from when its headers arrive and including the body upload. Does
 /// not affect WebSockets, because the upgrade response is sent immediately.
@@ -56,41 +58,57 @@ pub async fn enforce(State(policy): State<Policy>, mut request: Request, next: N
     DefaultBodyLimit::max(policy.body_bytes_max).apply(&mut request);
     request.extensions_mut().insert(policy);
 
+    let is_read = request.method().is_safe();
     let response = timeout(policy.deadline, conditions::enforce(request, next, policy.is_conditional));
-    response.await.map_err(|_| HttpError::request_timeout("the request timed out"))?
+    match response.await {
+        Ok(response) => response,
+        Err(_) if is_read => Err(HttpError::request_timeout("the request timed out")),
+        // A write that has started may continue without its request.
+        Err(_) if policy.is_conditional => Err(Problem::unconfirmed("the request timed out").into()),
+        Err(_) => Err(HttpError::new(
+            ErrorCode::Unconfirmed,
+            "the request timed out, but may have taken effect: check before you send it again",
+        )),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use axum::Router;
     use axum::body::Body;
-    use axum::http::StatusCode;
+    use axum::http::{Method, StatusCode};
     use axum::middleware::from_fn_with_state;
-    use axum::routing::post;
+    use axum::routing::any;
     use bytes::Bytes;
     use hyper::service::Service as _;
     use hyper_util::service::TowerToHyperService;
 
     use super::*;
 
-    async fn status_for(policy: Policy, body: Body) -> StatusCode {
-        let router = Router::new().route("/", post(|_: Bytes| async {}));
+    async fn status_for(policy: Policy, method: Method, body: Body) -> StatusCode {
+        let router = Router::new().route("/", any(|_: Bytes| async {}));
         let router = router.layer(from_fn_with_state(policy, enforce));
-        let request = Request::post("/").body(body).unwrap();
+        let request = Request::builder().method(method).body(body).unwrap();
         TowerToHyperService::new(router).call(request).await.unwrap().status()
     }
 
     #[tokio::test]
-    async fn request_times_out_if_body_never_arrives() {
-        let policy = Policy { deadline: Duration::from_millis(5), ..Policy::DEFAULT };
-        let body = Body::from_stream(futures_util::stream::pending::<Result<Bytes, std::io::Error>>());
-        assert_eq!(status_for(policy, body).await, StatusCode::REQUEST_TIMEOUT);
+    async fn write_that_times_out_is_not_reported_as_rejected() {
+        for (policy, method, status) in [
+            (Policy::DEFAULT, Method::GET, StatusCode::REQUEST_TIMEOUT),
+            (Policy::DEFAULT, Method::POST, StatusCode::SERVICE_UNAVAILABLE),
+            (Policy::DEFAULT.conditional(), Method::PUT, StatusCode::SERVICE_UNAVAILABLE),
+        ] {
+            let policy = Policy { deadline: Duration::from_millis(5), ..policy };
+            let body = Body::from_stream(futures_util::stream::pending::<Result<Bytes, std::io::Error>>());
+            assert_eq!(status_for(policy, method, body).await, status);
+        }
     }
 
     #[tokio::test]
     async fn body_is_limited_by_the_policy_of_its_route() {
         let policy = Policy::DEFAULT.body_limit(4);
-        assert_eq!(status_for(policy, "four".into()).await, StatusCode::OK);
-        assert_eq!(status_for(policy, "seven".into()).await, StatusCode::PAYLOAD_TOO_LARGE);
+        assert_eq!(status_for(policy, Method::POST, "four".into()).await, StatusCode::OK);
+        assert_eq!(status_for(policy, Method::POST, "seven".into()).await, StatusCode::PAYLOAD_TOO_LARGE);
     }
 }

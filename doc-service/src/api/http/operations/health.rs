@@ -8,7 +8,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use rustidocs_document::cluster::{ClusterReport, ProblemKind};
 use rustidocs_runtime::client::Command;
-use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use serde_json::{Value, json};
 use shared::error_code::ErrorCode;
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
@@ -34,7 +34,7 @@ const SECRET_REASON: &str =
 ///
 /// # Errors
 ///
-/// Fails with 503 if the service cannot save any edits.
+/// Fails with 503 if the service cannot save any edits, or its replicas are catching up after a start.
 #[utoipa::path(get, path = "/healthz", tag = "service", operation_id = "check_health",
     security(()),
     responses((status = 200, description = "The service is saving edits.", body = Object)))]
@@ -46,13 +46,17 @@ pub async fn healthz(
     let may_know = caller.is_ok_and(|Caller(_, claims, _)| {
         service.auth.require_global_role(&claims, AccessRole::Admin).is_ok()
     });
-    let HealthReport { saved, shard_errors, cluster } = service.health.request_check().await;
+    let HealthReport { saved, shard_errors, cluster, is_catching_up } = service.health.request_check().await;
     let problems = cluster.problems;
     let saved = saved.map_err(|error| {
         let causes = problems.iter().filter(|it| it.kind != ProblemKind::NotSaving);
         let reason = causes.fold(format!("{error}."), |reason, it| format!("{reason} {}", it.message));
         HttpError::new(ErrorCode::Unhealthy, if may_know { &reason } else { SECRET_REASON })
     })?;
+    if is_catching_up {
+        return Err(HttpError::new(ErrorCode::Unhealthy, "this server's replicas are still catching up"));
+    }
+
     let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
         Some(false) => "ok",
         Some(true) => "the object store is unavailable",
@@ -73,6 +77,8 @@ pub async fn healthz(
             health["damage"] = damage.into();
         }
         health["problems"] = json!(problems);
+        let age_ms = cluster.last_backup.map(|time| now_ms().saturating_sub(time.as_millis()));
+        health["last_backup_age_seconds"] = age_ms.map(|ms| ms / 1_000).into();
     }
     Ok(Json(health))
 }

@@ -25,6 +25,7 @@ use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
 use crate::room::request::{NOTHING, StatelessMessage};
+use crate::room::sync_status::is_sync_status;
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit};
 use crate::runtime::log::record_socket_document;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
@@ -243,6 +244,10 @@ impl Document {
                 if permissions.write {
                     self.broadcast(payload, member).await?;
                 }
+                continue;
+            }
+            // This protocol has its own save confirmations.
+            if is_sync_status(&message) {
                 continue;
             }
             let mut outputs = Vec::new();

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::Subscription;
 use super::link::spawn_link;
 use super::queue::SubscriptionQueue;
-use super::topic::{SubscriptionKind, SubscriptionTopic};
+use super::topic::{SubscriptionKind, SubscriptionTopic, WriteListener};
 use crate::client::address::Address;
 use crate::client::backoff::Backoff;
 use crate::client::command::Route;
@@ -38,6 +38,8 @@ pub(crate) struct Hub {
 pub(super) struct Subscriber {
     pub(super) topic: SubscriptionTopic,
     pub(super) queue: Arc<SubscriptionQueue>,
+    /// Set for [`SubscriptionKind::Writes`].
+    pub(super) writes: Option<WriteListener>,
     /// Notifies the caller when the subscription is first confirmed.
     pub(super) ready: Option<oneshot::Sender<Result<(), ServerError>>>,
     /// True if `Lost` has been sent to the reader but `Resumed` has not.
@@ -91,6 +93,7 @@ impl Hub {
         &self,
         kind: SubscriptionKind,
         name: &[u8],
+        writes: Option<WriteListener>,
     ) -> Result<Subscription, ClientError> {
         let deadline = Instant::now() + self.core.config.call_deadline;
         let queue = Arc::new(SubscriptionQueue::default());
@@ -99,6 +102,7 @@ impl Hub {
         let subscriber = Subscriber {
             topic: SubscriptionTopic { kind, name: Bytes::copy_from_slice(name) },
             queue,
+            writes,
             ready: Some(ready),
             lost: false,
             backoff: Backoff::new(self.core.config.backoff_min, self.core.config.backoff_max),
@@ -158,7 +162,7 @@ impl TopicAssigner {
         let now = Instant::now();
         let due: Vec<_> = self.unassigned.extract_if(.., |subscriber| subscriber.due <= now).collect();
         for subscriber in due {
-            let rejected = match self.node_for(&subscriber.topic) {
+            let rejected = match self.node_for(&subscriber) {
                 Some(address) => {
                     let spawn = || spawn_link(address.clone(), Arc::clone(&self.core), returned.clone());
                     let link = self.links.entry(address.clone()).or_insert_with(spawn);
@@ -175,9 +179,13 @@ impl TopicAssigner {
 
     /// Picks the node for a topic. A sharded channel uses its slot's owner. For other topics, a node with an
     /// existing connection is preferred.
-    fn node_for(&self, topic: &SubscriptionTopic) -> Option<Address> {
+    fn node_for(&self, subscriber: &Subscriber) -> Option<Address> {
+        if let Some(listener) = &subscriber.writes {
+            return Some(listener.node.clone());
+        }
+
         let map = self.core.topology.map();
-        if let Some(slot) = topic.slot() {
+        if let Some(slot) = subscriber.topic.slot() {
             return map.owner(slot).cloned();
         }
         let connected = self.links.keys().find(|address| map.shard_by_primary(address).is_some());

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::hub::Subscriber;
 use super::notice::PubSubNotice;
-use super::topic::SubscriptionTopic;
+use super::topic::{SubscriptionKind, SubscriptionTopic, WriteListener};
 use crate::client::address::Address;
 use crate::client::connection::{Failure, RespConnection};
 use crate::client::core::Core;
@@ -18,7 +18,7 @@ use crate::client::redirect::RetryDecision;
 use crate::nonblocking;
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until};
-use shared::resp::{ServerError, write};
+use shared::resp::{Protocol, ServerError, Value, write};
 
 /// Capacity of a link's subscriber queue.
 const WAITING_MAX: usize = 256;
@@ -56,6 +56,7 @@ async fn run(
                 returned: returned.clone(),
                 output: Vec::new(),
                 topics: HashMap::new(),
+                write_listeners: Vec::new(),
                 asked: VecDeque::new(),
                 last_received: Instant::now(),
                 pinged: false,
@@ -100,6 +101,8 @@ struct SubscriberConnection {
     returned: mpsc::Sender<Vec<Subscriber>>,
     output: Vec<u8>,
     topics: HashMap<SubscriptionTopic, TopicState>,
+    /// The listeners of the subscribers in `topics`. They are called for every keystroke, without a lookup.
+    write_listeners: Vec<WriteListener>,
     /// Requests awaiting a reply, oldest first.
     asked: VecDeque<Request>,
     /// When data last arrived from the server.
@@ -161,6 +164,11 @@ impl SubscriberConnection {
         if subscriber.queue.is_reader_closed() {
             return;
         }
+        let tracks_writes = subscriber.writes.is_some();
+        if tracks_writes && self.connection.decoder.protocol() != Protocol::Resp3 {
+            return subscriber.reject(ServerError::new(b"NOPROTO tracking keys requires RESP3"));
+        }
+
         let topic = subscriber.topic.clone();
         let state = self.topics.entry(topic.clone()).or_default();
         if state.confirmed {
@@ -170,6 +178,15 @@ impl SubscriberConnection {
             self.asked.push_back(Request::Subscribe(topic));
         }
         state.subscribers.push(subscriber);
+        if tracks_writes {
+            self.collect_write_listeners();
+        }
+    }
+
+    fn collect_write_listeners(&mut self) {
+        let tracking = self.topics.iter().find(|(topic, _)| topic.kind == SubscriptionKind::Writes);
+        let subscribers = tracking.into_iter().flat_map(|(_, state)| &state.subscribers);
+        self.write_listeners = subscribers.filter_map(|subscriber| subscriber.writes.clone()).collect();
     }
 
     fn write(&mut self) -> io::Result<()> {
@@ -198,6 +215,17 @@ impl SubscriberConnection {
                         subscriber.queue.push_message(&channel, &payload);
                     }
                 }
+                PubSubNotice::Written(keys) => {
+                    for key in keys.iter().filter_map(Value::as_bytes) {
+                        for listener in &self.write_listeners {
+                            (listener.on_write)(key);
+                        }
+                    }
+                }
+                PubSubNotice::TrackingChanged => match self.asked.front() {
+                    Some(Request::Subscribe(topic)) => self.on_subscribed(&topic.clone()),
+                    Some(Request::Unsubscribe(_)) | None => _ = self.asked.pop_front(),
+                },
                 PubSubNotice::Subscribed(topic) => self.on_subscribed(&topic),
                 PubSubNotice::Unsubscribed(topic) => back.extend(self.on_unsubscribed(&topic)),
                 PubSubNotice::Rejected(error) => back.extend(self.on_rejected(&error)),
@@ -302,6 +330,9 @@ impl SubscriberConnection {
     fn remove(&mut self, topic: &SubscriptionTopic) -> Vec<Subscriber> {
         let mut subscribers = self.topics.remove(topic).unwrap_or_default().subscribers;
         subscribers.iter_mut().for_each(Subscriber::mark_lost);
+        if topic.kind == SubscriptionKind::Writes {
+            self.collect_write_listeners();
+        }
         subscribers
     }
 

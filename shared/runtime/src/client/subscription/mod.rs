@@ -13,7 +13,7 @@
 //! - `hub`: assigns each subscription to a node, and reassigns it after a failure.
 //! - `link`: the connection to one node.
 //! - `notice`: server messages on a subscription connection.
-//! - `topic`: the three kinds of channels.
+//! - `topic`: the kinds of subscriptions.
 
 mod hub;
 mod link;
@@ -23,7 +23,7 @@ mod topic;
 
 pub(crate) use hub::Hub;
 pub use queue::SubscriptionEvent;
-pub(crate) use topic::SubscriptionKind;
+pub(crate) use topic::{SubscriptionKind, WriteListener};
 
 use queue::SubscriptionQueue;
 use std::sync::Arc;
@@ -43,6 +43,12 @@ impl Subscription {
     /// Cancel safe: dropping the future loses no events.
     pub async fn next(&mut self) -> Option<SubscriptionEvent> {
         self.queue.next().await
+    }
+
+    /// Changes how many messages can be queued, for a channel whose messages arrive in bursts and cannot be
+    /// read from a log. The limit on their total size still applies.
+    pub fn set_message_limit(&self, messages_max: usize) {
+        self.queue.set_message_limit(messages_max);
     }
 
     /// Returns the next event if one is ready.

@@ -7,7 +7,7 @@ use super::topic::{SubscriptionKind, SubscriptionTopic};
 use shared::resp::{ServerError, Value};
 
 /// A message from a server.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(super) enum PubSubNotice {
     /// A message for the subscribers of a topic.
     Message { topic: SubscriptionTopic, channel: Bytes, payload: Bytes },
@@ -15,6 +15,10 @@ pub(super) enum PubSubNotice {
     Subscribed(SubscriptionTopic),
     /// The subscription to this topic ended, at our request or because the slot moved.
     Unsubscribed(SubscriptionTopic),
+    /// These tracked keys were written.
+    Written(Vec<Value>),
+    /// Tracking was turned on or off.
+    TrackingChanged,
     /// The server rejected a command.
     Rejected(ServerError),
     /// A `PING` reply, or anything else unrelated to subscriptions.
@@ -25,10 +29,15 @@ impl PubSubNotice {
     pub(super) fn parse(value: Value) -> PubSubNotice {
         let values = match value {
             Value::Error(error) => return PubSubNotice::Rejected(error),
+            reply if reply.is_ok() => return PubSubNotice::TrackingChanged,
             other => other.into_elements().unwrap_or_default(),
         };
         let mut values = values.into_iter();
         let Some(word) = values.next().and_then(Value::into_bytes) else { return PubSubNotice::Other };
+        if word == "invalidate" {
+            return PubSubNotice::Written(values.next().and_then(Value::into_elements).unwrap_or_default());
+        }
+
         let mut bytes = || values.next().and_then(Value::into_bytes);
         let topic =
             |kind: SubscriptionKind, name: Option<Bytes>| name.map(|name| SubscriptionTopic { kind, name });

@@ -38,6 +38,8 @@ pub(super) struct SubscriptionQueue {
 struct State {
     events: VecDeque<SubscriptionEvent>,
     messages: usize,
+    /// Replaces [`SUBSCRIPTION_MESSAGES_MAX`].
+    messages_max: Option<usize>,
     bytes: usize,
     /// True if messages were dropped after the last queued event. The loss is reported once the reader has
     /// consumed the queued events.
@@ -49,12 +51,17 @@ struct State {
 }
 
 impl SubscriptionQueue {
+    pub(super) fn set_message_limit(&self, messages_max: usize) {
+        self.state.lock().messages_max = Some(messages_max);
+    }
+
     pub(super) fn push_message(&self, channel: &Bytes, payload: &Bytes) {
         let mut state = self.state.lock();
         if state.left || state.overflowed {
             return;
         }
-        if state.messages >= SUBSCRIPTION_MESSAGES_MAX || state.bytes >= SUBSCRIPTION_BYTES_MAX {
+        let messages_max = state.messages_max.unwrap_or(SUBSCRIPTION_MESSAGES_MAX);
+        if state.messages >= messages_max || state.bytes >= SUBSCRIPTION_BYTES_MAX {
             state.overflowed = true;
         } else {
             state.messages += 1;

@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 
+use super::comparison::words;
 use super::*;
 
 #[test]
@@ -20,7 +21,7 @@ fn independent_changes_are_combined() {
         ["- [ ] a\n- [ ] b\n", "- [ ] a\n- [x] b\n", "- [ ] b\n", "- [x] b\n"],
         ["月曜です。百円です。", "火曜です。百円です。", "月曜です。千円です。", "火曜です。千円です。"],
     ] {
-        let merged = merge(base, current, written, OnConflict::Reject);
+        let merged = merge(base, current, written);
         assert_eq!((merged.text.as_str(), merged.conflicts), (expected, vec![]));
     }
 }
@@ -40,7 +41,7 @@ fn overlapping_changes_are_reported_with_both_versions() {
             ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c"],
         ),
     ] {
-        let found = merge(base, current, written, OnConflict::Reject).conflicts;
+        let found = merge(base, current, written).conflicts;
         let [base, current, written] = expected.map(str::to_owned);
         assert_eq!(found, [TextConflict { base, current, line, written }]);
     }
@@ -56,9 +57,38 @@ fn doubtful_merges_are_conflicts() {
         ["a\nb\n", "a\nnot b\n", "a\n"],
         ["log\n", "log\none\ntwo\n", "log\none\n"],
     ] {
-        let merged = merge(base, current, written, OnConflict::Reject);
+        let merged = merge(base, current, written);
         assert_eq!(merged.conflicts.len(), 1, "{merged:?}");
     }
+}
+
+#[test]
+fn edit_is_never_merged_into_another_item() {
+    for [base, current, written] in [
+        [
+            "| Ana | paid |\n| Ben | open |\n",
+            "| Ana | paid |\n| Ben | paid |\n",
+            "| Ana | paid |\n| Dora | open |\n",
+        ],
+        ["- [ ] Ana\n- [ ] Ben\n", "- [ ] Ana\n- [x] Ben\n", "- [ ] Ana\n- [ ] Dora\n"],
+        ["Ben is open, Dora is open", "Ben is paid, Dora is open", "Dora is open, Ben is open"],
+        ["- Ana\n- Ben\n- Eve\n", "- Ana\n  - late\n- Ben\n- Eve\n", "- Ben\n- Eve\n- Ana\n"],
+        ["Ana\nBen\nEve\nGus\n", "Ben\nEve\nGus\n", "Ben\nEve\nGus\nAna\n"],
+    ] {
+        let merged = merge(base, current, written);
+        assert!(!merged.conflicts.is_empty(), "{merged:?}");
+    }
+}
+
+#[test]
+fn conflict_over_a_whole_line_keeps_whole_lines() {
+    let base = "| Ana | paid |\n| Ben | open |\n| Eve | open |\n";
+    let current = base.replace("Ben | open", "Ben | paid");
+    assert_eq!(merge(base, &current, "| Ana | paid |\n| Eve | open |\n").text, current);
+    assert_eq!(
+        merge(base, &current, &base.replace("Ben", "Dora")).text,
+        "| Ana | paid |\n| Ben | paid |\n| Dora | open |\n| Eve | open |\n"
+    );
 }
 
 /// Builds one side's text from what it does to each word of the base.
@@ -83,18 +113,25 @@ proptest! {
         let base = edited(steps.iter().map(|it| (9, it.2)), 'w');
         let current = edited(steps.iter().map(|it| (it.0, it.2)), 'c');
         let written = edited(steps.iter().map(|it| (it.1, it.2)), 'n');
-        let merged = merge(&base, &current, &written, OnConflict::KeepBoth).text;
+        let Merged { text: merged, conflicts, .. } = merge(&base, &current, &written);
+        // A conflict that spans lines keeps both versions of those lines, with all of their words.
+        let has_lines = [&base, &current, &written].iter().any(|text| text.contains('\n'));
+        let keeps_lines = has_lines && !conflicts.is_empty();
         let [current, written, merged] = [&current, &written, &merged].map(|it| Vec::from_iter(it.split_whitespace()));
         for (side, other, foreign) in [(&current, &written, 'n'), (&written, &current, 'c')] {
             let expected = side.iter().filter(|it| !it.starts_with('w') || other.contains(it));
             let found = merged.iter().filter(|it| !it.starts_with(foreign));
-            prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+            if keeps_lines {
+                prop_assert!(expected.clone().all(|word| merged.contains(word)), "{:?}", merged);
+            } else {
+                prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+            }
         }
     }
 
     #[test]
     fn merge_never_invents_a_word([base, current, written] in ["[aé。 \n]{0,24}"; 3]) {
-        let Merged { text, hunks, .. } = merge(&base, &current, &written, OnConflict::KeepBoth);
+        let Merged { text, hunks, .. } = merge(&base, &current, &written);
         let known = [words(&current), words(&written)].concat();
         prop_assert!(words(&text).iter().all(|word| known.contains(word)), "{:?}", text);
         let mut edited = current.clone();
@@ -103,7 +140,7 @@ proptest! {
         }
         prop_assert_eq!(edited, text);
         for (one, other) in [(&base, &written), (&written, &base), (&written, &written)] {
-            let merged = merge(&base, one, other, OnConflict::Reject);
+            let merged = merge(&base, one, other);
             prop_assert_eq!((&merged.text, merged.conflicts), (&written, vec![]));
         }
     }

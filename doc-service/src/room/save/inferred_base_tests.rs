@@ -1,8 +1,9 @@
-//! Tests the edits derived from externally written text.
+//! Tests the merge of values that name no base.
 
 use proptest::prelude::*;
 
 use super::*;
+use crate::room::save::changes::Hunk;
 
 /// A document's text and its changes, newest first.
 struct Scenario {
@@ -10,13 +11,20 @@ struct Scenario {
     changes: Vec<SnapshotDiff>,
     now_ms: u64,
     is_edited: bool,
+    /// The number of conflicts that were reported for the last write.
+    reported: usize,
 }
 
 impl Scenario {
     /// Creates a scenario from a series of snapshots of typed text, taken 3 s apart.
     fn from_snapshots(snapshots: &[&str]) -> Scenario {
-        let mut story =
-            Scenario { text: snapshots[0].into(), changes: Vec::new(), now_ms: 0, is_edited: false };
+        let mut story = Scenario {
+            text: snapshots[0].into(),
+            changes: Vec::new(),
+            now_ms: 0,
+            is_edited: false,
+            reported: 0,
+        };
         snapshots[1..].iter().for_each(|snapshot| story.user_types(snapshot));
         story
     }
@@ -33,16 +41,20 @@ impl Scenario {
     }
 
     fn set(&mut self, text: &str) -> &str {
-        let changes =
-            [&[SnapshotDiff::from_typing(&self.text, &self.text, self.now_ms)], &self.changes[..]].concat();
-        let (current, is_edited, now_ms) = (&self.text, self.is_edited, self.now_ms);
-        let (merged, hunks) = ExternalWrite { text, current, changes: &changes, is_edited, now_ms }.merge();
+        let snapshots = Snapshots { revision: None, text: self.text.clone(), changes: self.changes.clone() };
+        let write = BareWrite { text, snapshots: &snapshots, is_edited: self.is_edited, now_ms: self.now_ms };
+        let Merged { text: merged, hunks, conflicts } = write.merge(&self.text);
+        self.reported = conflicts.len();
+
         let mut back = merged.clone();
         for hunk in hunks.iter().rev() {
             back.replace_range(hunk.at..hunk.at + hunk.inserted, &hunk.deleted);
         }
         assert_eq!(back, self.text, "reverting the hunks should restore the text");
-        self.changes.insert(0, SnapshotDiff { at_ms: now_ms, is_set: true, bytes: merged.len(), hunks });
+        self.changes.insert(
+            0,
+            SnapshotDiff { at_ms: self.now_ms, is_set: true, bytes: merged.len(), hunks, old_revision: None },
+        );
         self.text = merged;
         &self.text
     }
@@ -97,9 +109,9 @@ fn merge_base_is_the_snapshot_that_the_script_read() {
     let snapshots = ["# Plan\nWe meet on Monday.\n", "# Plan\nWe meet on Monday.\nBring tea.\n"];
     let later = |seconds| Scenario::from_snapshots(&snapshots).advance(seconds);
     assert_eq!(later(300).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\nBring tea.\n");
-    for text in [snapshots[0], "# Plan\nThere is none, and nobody has to come.\n"] {
-        assert_eq!(later(31).set(text), text);
-    }
+    let rewritten = "# Plan\nThere is none, and nobody has to come.\n";
+    assert_eq!(later(31).set(rewritten), rewritten);
+    assert_eq!(Scenario::from_snapshots(&["", "buy milk"]).advance(31).set(""), "");
     assert_eq!(later(601).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\n");
 }
 
@@ -107,6 +119,67 @@ fn merge_base_is_the_snapshot_that_the_script_read() {
 fn conflicting_words_are_both_kept_whole() {
     let mut story = Scenario::from_snapshots(&["The fee is 100 euros.", "The fee is 250 euros.\nAsk Ana."]);
     assert_eq!(story.set("The fee is 175 euros."), "The fee is 250 175 euros.\nAsk Ana.");
+}
+
+#[test]
+fn script_changes_text_that_was_typed_before_it_read() {
+    for seconds in [1, 40] {
+        for (snapshots, text) in [
+            (&["Ana paid\n", "Ana paid\nBen open\n"][..], "Ana paid\nBen paid\n"),
+            (&["Ana paid", "Ana paid\nBe", "Ana paid\nBen open"], "Ana paid\nBen paid"),
+            (&["| Ana | open |\n", "| Ana | open |\n| Ben | open |\n"], "| Ana | open |\n| Ben | paid |\n"),
+            (&["- [x] tea\n", "- [x] tea\n- [ ] milk\n"], "- [x] tea\n- [x] milk\n"),
+            (&["安娜已付\n", "安娜已付\n本杰明未付\n"], "安娜已付\n本杰明已付\n"),
+        ] {
+            let mut story = Scenario::from_snapshots(snapshots).advance(seconds);
+            assert_eq!(story.set(text), text);
+            assert_eq!(story.reported, 0, "{text}");
+        }
+    }
+
+    for partial in ["Ana paid\nBen ", "Ana paid\nBen op"] {
+        let mut story = Scenario::from_snapshots(&["Ana paid", partial, "Ana paid\nBen open"]).advance(40);
+        assert_eq!(story.set("Ana paid\nBen paid"), "Ana paid\nBen paid");
+        assert_eq!(story.reported, 0, "{partial}");
+    }
+}
+
+#[test]
+fn typing_that_a_slow_script_may_have_missed_is_kept_and_reported() {
+    let added = ["Ana paid\nEve open\n", "Ana paid\nEve open\nBen open\n"];
+    let retyped = ["Pay 100 euros to Ana", "Pay 250 euros to Ana"];
+    for (snapshots, seconds, text, expected) in [
+        (added, 1, "Ana paid\nEve open\n", added[1]),
+        (added, 40, "Ana paid\nEve paid\n", "Ana paid\nEve paid\nBen open\n"),
+        (added, 40, "Ana paid\nEve open\n", added[1]),
+        (added, 40, "Eve open\n", "Eve open\nBen open\n"),
+        (added, 40, "Ana paid\nEve open\nCarl open\n", "Ana paid\nEve open\nBen open\nCarl open\n"),
+        (retyped, 1, "Pay 175 euros to Ana", "Pay 250 175 euros to Ana"),
+        (retyped, 40, "Pay 100 euros to Ben", "Pay 250 euros to Ben"),
+        (["Total: 5", "Total: 5 (check with Ben)"], 40, "Total: 7", "Total: 7 (check with Ben)"),
+        (retyped, 40, retyped[0], retyped[1]),
+    ] {
+        let mut story = Scenario::from_snapshots(&snapshots).advance(seconds);
+        assert_eq!(story.set(text), expected);
+        assert_eq!(story.reported, 1, "{text}");
+    }
+}
+
+#[test]
+fn typing_that_a_value_replaces_is_reported_unless_the_value_shows_that_it_was_read() {
+    for (snapshots, text) in [
+        (["Pay 100 euros to Ana", "Pay 250 euros to Ana"], "Pay 175 euros to Ana"),
+        (["Total: 5", "Total: 5\nMy notes, typed by hand"], "Sum: 7"),
+    ] {
+        let mut story = Scenario::from_snapshots(&snapshots).advance(40);
+        assert_eq!(story.set(text), text);
+        assert_eq!(story.reported, 1, "{text}");
+    }
+
+    let slowly_retyped = ["Pay 100 euros to Ana", "Pay  euros to Ana", "Pay 250 euros to Ana"];
+    let mut story = Scenario::from_snapshots(&slowly_retyped).advance(40);
+    story.set("Pay 175 euros to Ana");
+    assert_eq!(story.reported, 1);
 }
 
 #[test]
@@ -126,7 +199,7 @@ fn changes_that_cannot_be_applied_are_ignored() {
     for (at, inserted, bytes) in [(0, 2, 99), (1, 1, 6), (0, 1, 6), (99, 0, 6), (0, usize::MAX, 7)] {
         let mut story = Scenario::from_snapshots(&["ééé"]);
         let hunks = vec![Hunk { at, inserted, deleted: "a b c".into() }];
-        story.changes.push(SnapshotDiff { at_ms: 0, is_set: false, bytes, hunks });
+        story.changes.push(SnapshotDiff { at_ms: 0, is_set: false, bytes, hunks, old_revision: None });
         assert_eq!(story.set("a b céé"), "a b céé");
     }
 }
