@@ -28,10 +28,13 @@ const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
 /// Hocuspocus saves a document 10 s after the first edit and 2 s after the last edit. Runs that last 8 s or
 /// 18 s therefore average one save every 10 s, which matches continuous typing.
 const LONG_TEXT: &str = "--text 270000 --clients 1 --per-second 2 --seconds 18";
+const TEN_KEYSTROKES: &str = "--text 270000 --clients 1 --per-second 5 --seconds 2";
 const MANY_DOCUMENTS: &str = "--documents 200 --clients 1 --per-second 2 --seconds 8";
 const ROOM: &str = "--clients 100 --typists 10 --per-second 5 --seconds 8";
-const IDLE: &str = "--documents 1000 --idle 2000 --seconds 6";
+const IDLE: &str = "--documents 1000 --idle 2000 --clients 1 --seconds 1";
+const IDLE_PAIRS: &str = "--documents 1000 --idle 2000 --clients 2 --cursors 1 --seconds 30";
 const COLD_OPEN: &str = "--open 270000 --times 5";
+const COLD_OPEN_WITH_TAIL: &str = "--open 270000 --times 5 --tail 10";
 
 const HOW: &str = "\
 - **Typists:** each document has one user who types 4 characters per second, and one who watches. The number \
@@ -42,11 +45,14 @@ const HOW: &str = "\
 - **200 users** each type 5 characters per second in one document for 5 s. Everyone else receives every \
   keystroke.
 - **Long document:** one user appends 2 characters per second for 18 s.
+- **Ten keystrokes:** one user types in the long document for 2 s and leaves. CPU time is measured until \
+  3.5 s after that user has left.
 - **200 documents:** each user types 2 characters per second for 8 s.
 - **Room of 100:** ten of the users each type 5 characters per second for 8 s.
 - **Open documents:** 1,000 documents are opened on a fresh server, each by one client that pastes 2,000 \
-  characters. Memory is the increase in resident memory. All clients then stay idle for 6 s. The result \
-  is our CPU usage as a percentage of one core.
+  characters. Memory is the increase in resident memory.
+- **Idle documents:** the same documents have two clients each, which renew their awareness states every \
+  15 s. CPU usage is measured for 30 s, as a percentage of one core.
 - **Cold open:** the long document is stored, closed and reopened. The time runs from connecting until \
   the client has received the whole document, and is the median of 5 runs.";
 
@@ -63,12 +69,15 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         .map_err(|error| format!("failed to raise the open file limit: {error}"))?;
     let (typists, with_cursors) = (capacity(rounds, "--cursors 0")?, capacity(rounds, "--cursors 1")?);
     let counts = DocumentServer::rustidocs()?.count_events()?;
-    let idle: Rounds = (0..rounds)
-        .map(|_| {
-            let ours = DocumentServer::rustidocs()?.run_load_generator(IDLE)?;
-            Ok([ours, DocumentServer::hocuspocus()?.run_load_generator(IDLE)?])
-        })
-        .collect::<Result<_, String>>()?;
+    let on_fresh_servers = |load: &str| -> Result<Rounds, String> {
+        let round = |_| {
+            let ours = DocumentServer::rustidocs()?.run_load_generator(load)?;
+            Ok([ours, DocumentServer::hocuspocus()?.run_load_generator(load)?])
+        };
+        (0..rounds).map(round).collect()
+    };
+    let idle = on_fresh_servers(IDLE)?;
+    let idle_pairs = on_fresh_servers(IDLE_PAIRS)?;
     let servers = [DocumentServer::rustidocs()?, DocumentServer::hocuspocus()?];
     let in_turn = |rounds: usize, load: &str| -> Result<Rounds, String> {
         (0..rounds)
@@ -78,6 +87,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let (burst, crowd) = (in_turn(rounds, BURST)?, in_turn(rounds, CROWD)?);
     let (long_text, many) = (in_turn(rounds, LONG_TEXT)?, in_turn(rounds, MANY_DOCUMENTS)?);
     let (room, cold_open) = (in_turn(rounds, ROOM)?, in_turn(1, COLD_OPEN)?);
+    let ten_keystrokes = in_turn(rounds, TEN_KEYSTROKES)?;
+    let cold_open_with_tail = in_turn(1, COLD_OPEN_WITH_TAIL)?;
 
     let named = |name: &'static str| move |json: &str| json_metric(json, name);
     let cpu = |count: f64, of: &'static str| {
@@ -85,7 +96,6 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     };
     let deliveries = cpu(1e3, "deliveries");
     let letter = cpu(1.0, "keystrokes");
-    let share = named("percent_of_core");
     let typists_row = |what, rounds| {
         row(what, rounds, "typists", 0.0, named("sustained"))
             .map(|row| ReportRow { goal: Goal::AtLeast(4.0), ..row })
@@ -96,10 +106,17 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         row("1,000 edits to one document: CPU time", &burst, "ms", 0.2, cpu(1e3, "edits"))?,
         row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
         row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
-        row("one keystroke in a document with 270,000 edits: CPU time", &long_text, "ms", 0.8, letter)?,
+        row("one keystroke in a document with 270,000 edits: CPU time", &long_text, "ms", 0.7, letter)?,
         row("the same, including closing the document", &long_text, "ms", 0.8, |json| {
             Ok(json_metric(json, "with_closing_ms")? / json_metric(json, "keystrokes")?)
         })?,
+        row(
+            "ten keystrokes there, then closing it: CPU time",
+            &ten_keystrokes,
+            "ms",
+            1.0,
+            named("with_closing_ms"),
+        )?,
         row("one keystroke, 200 documents with one user each: CPU time", &many, "ms", 0.5, letter)?,
         row(
             "1,000 deliveries in a room of 100 with 10 users typing: CPU time",
@@ -110,10 +127,20 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         )?,
         row("one open document and its connection: memory", &idle, "KiB", 0.7, named("kib_per_document"))?,
         row("cold open of the long document: load time", &cold_open, "ms", 0.1, named("median_ms"))?,
-        ReportRow {
-            figure: median(idle.iter().map(|[ours, _]| share(ours)).collect::<Result<_, _>>()?),
-            ..row("1,000 idle open documents: CPU usage", &idle, "%", 1.0, share)?
-        },
+        row(
+            "the same, after a session of ten keystrokes",
+            &cold_open_with_tail,
+            "ms",
+            0.1,
+            named("median_ms"),
+        )?,
+        row(
+            "1,000 idle documents with 2,000 connections: CPU usage",
+            &idle_pairs,
+            "%",
+            1.0,
+            named("percent_of_core"),
+        )?,
     ];
     let how = format!(
         "`rustidocs-server --data` (including its node) and Hocuspocus 4 with SQLite run on one core, and \

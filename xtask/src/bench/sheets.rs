@@ -56,7 +56,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         row("import: peak service memory", "import_mb", "MB", Goal::AtMost(200.0))?,
         row("export as xlsx: CPU time", "export_s", "s", Goal::AtMost(2.0))?,
         row("export as xlsx: peak service memory", "export_mb", "MB", Goal::AtMost(303.0))?,
-        ratio("appending a row: CPU time", "append_large_ms", "append_empty_ms", 2.0)?,
+        ratio("appending a row: CPU time", "append_large_ms", "append_empty_ms", 1.5)?,
         ratio(
             "each of 3,000 record updates, against a table of 10",
             "update_long_ms",

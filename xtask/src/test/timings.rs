@@ -1,4 +1,4 @@
-//! Lists the slowest tests, from nextest's JUnit report.
+//! Lists the slowest and the failed tests, from nextest's JUnit report.
 
 use std::fs;
 use std::process::Command;
@@ -10,7 +10,11 @@ use crate::repository::root;
 /// Number of tests in the list.
 const LISTED: usize = 20;
 
-/// Runs nextest, then prints the slowest tests.
+/// Number of lines of a failed test's message that are repeated in the error.
+const FAILURE_LINES_MAX: usize = 8;
+
+/// Runs nextest, then prints the slowest tests. If a test fails, the error says why, so that the end of a
+/// long log is enough to diagnose it.
 pub(super) fn run_and_report(mut nextest: Command, profile: &str) -> TaskResult {
     // nextest writes the report here regardless of `CARGO_TARGET_DIR`.
     let path = format!("target/nextest/{profile}/junit.xml");
@@ -18,13 +22,34 @@ pub(super) fn run_and_report(mut nextest: Command, profile: &str) -> TaskResult 
     let report = root().join(&path);
     let _ = fs::remove_file(&report);
     let outcome = nextest.run();
-    if let Ok(xml) = fs::read_to_string(report) {
-        println!("xtask: slowest tests (all times are in {path})");
-        for (seconds, name) in sorted_test_durations(&xml).iter().take(LISTED) {
-            println!("{seconds:8.1} s  {name}");
-        }
+    let Ok(xml) = fs::read_to_string(report) else { return outcome };
+    println!("xtask: slowest tests (all times are in {path})");
+    for (seconds, name) in sorted_test_durations(&xml).iter().take(LISTED) {
+        println!("{seconds:8.1} s  {name}");
     }
-    outcome
+
+    let failures = failures(&xml);
+    if failures.is_empty() {
+        return outcome;
+    }
+    Err(format!("these tests failed:\n{}", failures.join("\n")))
+}
+
+/// Returns the name of each failed test, with the start of its panic message.
+fn failures(xml: &str) -> Vec<String> {
+    let describe = |element: &str| {
+        let name = element.split_once(" name=\"")?.1.split('"').next()?;
+        let output = element.split_once(" panicked at ").map_or("no panic message", |(_, rest)| rest);
+        let lines = output.split('<').next()?.lines().take_while(|line| *line != "stack backtrace:");
+        let mut message = Vec::from_iter(lines.take(FAILURE_LINES_MAX)).join("\n");
+        for (entity, text) in
+            [("&quot;", "\""), ("&apos;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")]
+        {
+            message = message.replace(entity, text);
+        }
+        Some(format!("{name}: {message}"))
+    };
+    xml.split("<testcase").filter(|element| element.contains("<failure")).filter_map(describe).collect()
 }
 
 /// Returns each test's duration in seconds, and its name.
@@ -44,6 +69,16 @@ fn sorted_test_durations(xml: &str) -> Vec<(f64, String)> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn failure_is_described_by_its_panic_message() {
+        let xml = r#"<testcase name="passes"/><testcase name="fails"><failure type="x"/><system-err>log
+thread &apos;fails&apos; panicked at a.rs:1:
+expected &quot;a&quot;
+stack backtrace:
+   0: frame</system-err></testcase>"#;
+        assert_eq!(super::failures(xml), ["fails: a.rs:1:\nexpected \"a\""]);
+    }
+
     #[test]
     fn sorts_passed_and_failed_tests_by_duration() {
         let xml = r#"<testsuites name="run" time="99">
