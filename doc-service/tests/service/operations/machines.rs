@@ -14,6 +14,7 @@ use rustidocs_runtime::testing::{Process, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde_json::json;
 use shared::limits::SLOTS;
+use shared::slot::Slot;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
@@ -204,6 +205,14 @@ fn is_balanced(report: &serde_json::Value, machines: usize) -> bool {
     shares.map(|slots| slots.unwrap().abs_diff((SLOTS / machines) as u64) <= 1).eq(vec![true; machines])
 }
 
+/// Returns one document id for each of `count` equal slot ranges. Every shard then has several of them,
+/// whichever slots the cluster has assigned to it.
+fn evenly_spread_ids(count: usize) -> Vec<String> {
+    let range_of = |id: &str| usize::from(Slot::for_key(id.as_bytes()).number()) * count / SLOTS;
+    let id_in = |range| (0..).map(|number| format!("d{number}")).find(|id| range_of(id) == range).unwrap();
+    (0..count).map(id_in).collect()
+}
+
 /// Counts the replicas in a `/cluster` response that are connected to their primaries.
 fn count_linked_replicas(report: &serde_json::Value) -> usize {
     let machines = report["machines"].as_array().into_iter().flatten();
@@ -386,10 +395,12 @@ fn last_machine_recovers_after_losing_the_majority() {
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
         }
         assert!(team.servers.try_run(2, &report).unwrap_err().contains("nothing to recover"));
-        let ids: Vec<String> = ('a'..='z').map(String::from).collect();
+        // The documents are not edited, because the last service would then open them to finish the work of
+        // the failed one, and would later save them from its memory.
+        let ids = evenly_spread_ids(32);
         for id in &ids {
-            team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": id })));
-            assert_eq!(team.append(0, id, "old"), 200);
+            let document = json!({ "kind": "text", "id": id, "content": "old" });
+            assert_eq!(team.request(0, "POST /documents", Some(document)).status, 201);
         }
         let backup = |task: &str| {
             format!("rustidocs-server {task} /var/lib/rustidocs/b.zip --data /var/lib/rustidocs")
@@ -426,7 +437,7 @@ fn last_machine_recovers_after_losing_the_majority() {
         let listed = team.request(2, "GET /documents", None).json();
         let is_listed = |id: &&String| listed["data"].as_array().unwrap().iter().any(|it| it["id"] == **id);
         let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
-        assert!(kept.len() >= lost.len(), "only one of four shards should be lost: {listed}");
+        assert!((2..=kept.len()).contains(&lost.len()), "one of four shards should be lost: {lost:?}");
         for id in kept {
             assert_eq!(team.append(2, id, " new"), 200);
             assert_eq!(
