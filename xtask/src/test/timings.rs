@@ -39,7 +39,9 @@ pub(super) fn run_and_report(mut nextest: Command, profile: &str) -> TaskResult 
 fn failures(xml: &str) -> Vec<String> {
     let describe = |element: &str| {
         let name = element.split_once(" name=\"")?.1.split('"').next()?;
-        let output = element.split_once(" panicked at ").map_or("no panic message", |(_, rest)| rest);
+        // The summary has the last panic, which may only report that a thread or a child process failed.
+        let stderr = element.split_once("<system-err>").map_or(element, |(_, stderr)| stderr);
+        let output = stderr.split_once(" panicked at ").map_or("no panic message", |(_, rest)| rest);
         let lines = output.split('<').next()?.lines().take_while(|line| *line != "stack backtrace:");
         let mut message = Vec::from_iter(lines.take(FAILURE_LINES_MAX)).join("\n");
         for (entity, text) in
@@ -70,8 +72,9 @@ fn sorted_test_durations(xml: &str) -> Vec<(f64, String)> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn failure_is_described_by_its_panic_message() {
-        let xml = r#"<testcase name="passes"/><testcase name="fails"><failure type="x"/><system-err>log
+    fn failure_is_described_by_its_first_panic() {
+        let xml = r#"<testcase name="passes"/><testcase name="fails">
+<failure>thread &apos;main&apos; panicked at b.rs:2: the child failed</failure><system-err>log
 thread &apos;fails&apos; panicked at a.rs:1:
 expected &quot;a&quot;
 stack backtrace:
