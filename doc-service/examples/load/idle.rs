@@ -66,7 +66,8 @@ async fn stay(mut sender: Sender, renews: bool) {
     }
 }
 
-fn paste_update(page: &str) -> Vec<u8> {
+/// Returns the update that pastes a text into an empty document.
+pub(crate) fn paste_update(page: &str) -> Vec<u8> {
     let doc = Doc::new();
     let text = doc.get_or_insert_text("content");
     let mut transaction = doc.transact_mut();

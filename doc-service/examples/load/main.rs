@@ -32,6 +32,8 @@
 //! # Edits as fast as one document takes them, by WebSocket and by RESP
 //! $load --burst 10000 --in-flight 100
 //! $load --flood 200000 --in-flight 1000 --cluster redis://127.0.0.1:7000
+//! # Edits over the JSON WebSocket
+//! $load --json-edits 10000 --in-flight 10000
 //! ```
 
 // On a fatal error, the load generator prints the reason and exits.
@@ -43,6 +45,7 @@ mod client_group;
 mod cold_open;
 mod flood;
 mod idle;
+mod json_edits;
 mod latency;
 mod meter;
 mod readers;
@@ -73,6 +76,7 @@ struct Flags {
     ramp: usize,
     flood: usize,
     burst: usize,
+    json_edits: usize,
     in_flight: usize,
     readers: usize,
     idle: usize,
@@ -96,6 +100,8 @@ fn main() {
             flood::run(target, cluster, flags.flood, flags.in_flight).await
         } else if flags.burst > 0 {
             burst::run(target, flags.burst, flags.in_flight, &flags.meter).await
+        } else if flags.json_edits > 0 {
+            json_edits::run(target, flags.json_edits, flags.in_flight, &flags.meter).await
         } else if !flags.open.is_empty() {
             cold_open::run(target, &flags.open, flags.times, CLOSED_FOR, flags.tail).await
         } else {
@@ -146,6 +152,7 @@ fn parse_flags() -> Flags {
         ramp: 0,
         flood: 0,
         burst: 0,
+        json_edits: 0,
         in_flight: 100,
         readers: 0,
         idle: 0,
@@ -181,6 +188,7 @@ fn parse_flags() -> Flags {
             "--flood" => flags.flood = number() as usize,
             "--burst" => flags.burst = number() as usize,
             "--in-flight" => flags.in_flight = number() as usize,
+            "--json-edits" => flags.json_edits = number() as usize,
             "--readers" => flags.readers = number() as usize,
             "--open" => flags.open = long_text(&value),
             "--text" => flags.text = long_text(&value),

@@ -35,6 +35,12 @@ const IDLE: &str = "--documents 1000 --idle 2000 --clients 1 --seconds 1";
 const IDLE_PAIRS: &str = "--documents 1000 --idle 2000 --clients 2 --cursors 1 --seconds 30";
 const COLD_OPEN: &str = "--open 270000 --times 5";
 const COLD_OPEN_WITH_TAIL: &str = "--open 270000 --times 5 --tail 10";
+const PIPELINED_JSON_EDITS: &str = "--json-edits 10000 --in-flight 10000";
+const SINGLE_JSON_EDITS: &str = "--json-edits 1000 --in-flight 1";
+
+const JSON_HOW: &str = "One client appends words to a text document over the JSON WebSocket. It either sends \
+                        10,000 edits without waiting, or 1,000 edits and waits for each answer. CPU time \
+                        covers `rustidocs-server --data` and its node, until 3.5 s after the last answer.";
 
 const HOW: &str = "\
 - **Typists:** each document has one user who types 4 characters per second, and one who watches. The number \
@@ -150,7 +156,19 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
          alternating rounds, and all clients must converge after each one.\n\n\
          {HOW}{counts}"
     );
-    Ok(vec![ReportSection::new("Document service vs. Hocuspocus", "Hocuspocus", &how, rows)])
+    let comparison = ReportSection::new("Document service vs. Hocuspocus", "Hocuspocus", &how, rows);
+    Ok(vec![comparison, json_edits(rounds, &servers[0])?])
+}
+
+/// Measures how much batching saves when a client pipelines its JSON edits.
+fn json_edits(rounds: usize, server: &DocumentServer) -> Result<ReportSection, String> {
+    let round = |_| {
+        Ok([server.run_load_generator(PIPELINED_JSON_EDITS)?, server.run_load_generator(SINGLE_JSON_EDITS)?])
+    };
+    let rounds: Rounds = (0..rounds).map(round).collect::<Result<_, String>>()?;
+    let per_thousand = |json: &str| Ok(1e3 * json_metric(json, "cpu_ms")? / json_metric(json, "edits")?);
+    let rows = vec![row("1,000 pipelined JSON edits: CPU time", &rounds, "ms", 0.2, per_thousand)?];
+    Ok(ReportSection::new("JSON edits", "one at a time", JSON_HOW, rows))
 }
 
 /// Finds how many typists each server sustains. Each round uses fresh servers, and starts a little below the
