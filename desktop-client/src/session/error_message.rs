@@ -70,7 +70,7 @@ pub fn error_message(code: &ErrorCode, detail: &str) -> String {
         ErrorCode::FileDamaged => tr("This file is damaged and can’t be opened.").into(),
         ErrorCode::FileTooComplex => tr("This file is too large or complex to open. Try splitting it into smaller files.").into(),
         ErrorCode::NotASheet => tr("This document isn’t a spreadsheet.").into(),
-        ErrorCode::Sorted => tr("These changes can’t be reverted because the rows were sorted later. Restore a version instead.").into(),
+        ErrorCode::Sorted => tr("These changes can’t be reverted because later edits depend on rows or lines that were moved. Restore a version instead.").into(),
         ErrorCode::TooManyFiles { limit } => tr!("A document can have up to {limit} images and attachments.", limit),
         ErrorCode::DocumentFull => tr("This document has reached its size limit.").into(),
         ErrorCode::FileTooLarge { limit } => tr!("This file is too large. The limit is {size} MB.", size = limit >> 20),

@@ -88,8 +88,8 @@ pub async fn diff_versions(
 ///
 /// # Errors
 ///
-/// Fails if the document does not exist or cannot be loaded right now, or other users' edits depend on a sort
-/// that this author performed.
+/// Fails if the document does not exist or cannot be loaded right now, or other users' edits depend on rows
+/// or lines that this author has sorted or moved.
 pub(super) async fn revert(
     service: &Service,
     id: &DocumentId,
@@ -121,7 +121,10 @@ pub(super) async fn revert(
             );
         let revert = |trace: &Trace<'_, '_>| {
             if current.kind == DocumentKind::Text {
-                return Ok(revert_update(trace, EditOrigin::By(THEM), Id { client, clock: 0 }));
+                let update = revert_update(trace, EditOrigin::By(THEM), Id { client, clock: 0 });
+                let rejection =
+                    |why| Problem::new(ErrorCode::Sorted, format!("{why}: restore a version instead"));
+                return update.map_err(rejection);
             }
             let mut sheet = SheetDocument::load(client, &current.update).map_err(Problem::corrupt)?;
             match sheet.revert(trace, EditOrigin::By(THEM)) {

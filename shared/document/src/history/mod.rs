@@ -6,9 +6,10 @@
 //!
 //! - [`authorship`]: maps edit ids to authors. [`trace`]: a document annotated with authorship.
 //! - [`restore`]: restores earlier content as a new edit. [`revert`]: reverts one author's edits. `writer`:
-//!   encodes such edits.
+//!   encodes such edits. `amendments`: protects other users' edits within the reverted text.
 //! - [`word_diff`]: text diffs. [`schema`]: versions and changes as returned by the service.
 
+mod amendments;
 pub mod authorship;
 pub mod restore;
 pub mod revert;

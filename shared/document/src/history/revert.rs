@@ -5,16 +5,22 @@
 //! written in. Text that another user has since replaced is never restored: restoring the 10 that became 20
 //! and then 35 would produce 1035.
 
+use super::amendments::{Amendments, are_joined};
 use super::writer::{ListPosition, UpdateWriter};
 use super::{EditOrigin, Trace, TraceSegment};
 use crate::update::parser::{Id, Parent};
 
 /// Maximum length in UTF-16 code units of a phrase, which is either reverted as a whole or not at all.
-const PHRASE_UNITS_MAX: u32 = 200;
+pub(super) const PHRASE_UNITS_MAX: u32 = 200;
 
 /// A longer passage only counts as replaced if the new text is at most this many times shorter. Otherwise, a
 /// remark in place of a vandalized document would prevent its recovery.
 const SHORTENING_MAX: u32 = 4;
+
+/// The reason why edits cannot be reverted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("another user has since edited a line that this author moved")]
+pub struct EditedMove;
 
 struct Reverter<'t, 'l, 'a> {
     trace: &'t Trace<'l, 'a>,
@@ -23,7 +29,11 @@ struct Reverter<'t, 'l, 'a> {
 
 /// Returns an update that reverts all edits made by the author `them`. The first edit in the update has the
 /// id `first`.
-pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<u8> {
+///
+/// # Errors
+///
+/// Fails if the author has moved a line that another user has edited since.
+pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Result<Vec<u8>, EditedMove> {
     let (reverting, mut writer) = (Reverter { trace, them }, UpdateWriter::new(first));
     // Each retained type, and whether this author created it.
     let mut types: Vec<_> = trace.roots().into_iter().map(|name| (Parent::Root(name), false)).collect();
@@ -33,24 +43,26 @@ pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<
                 Some(key) => {
                     reverting.revert_value(&mut writer, parent, key, is_theirs).into_iter().collect()
                 }
-                None => reverting.revert_children(&mut writer, parent),
+                None => reverting.revert_children(&mut writer, parent)?,
             };
             types.extend(staying.iter().filter_map(|piece| Some((piece.as_type()?, piece.added == them))));
         }
     }
-    writer.finish()
+    Ok(writer.finish())
 }
 
 impl<'a> Reverter<'_, '_, 'a> {
     /// Reverts the changes to a shared type's children. Returns the children that were retained.
-    fn revert_children(&self, writer: &mut UpdateWriter, parent: Parent<'a>) -> Vec<TraceSegment> {
+    fn revert_children(
+        &self,
+        writer: &mut UpdateWriter,
+        parent: Parent<'a>,
+    ) -> Result<Vec<TraceSegment>, EditedMove> {
         let (mut staying, mut left) = (Vec::new(), None);
         // Adjacent deleted runs are restored together, just before their old positions. Text that an offline
         // replica inserted between them then ends up after the restored text instead of splitting it.
         let mut run: Option<(Vec<TraceSegment>, ListPosition<'a>)> = None;
-        let mut pieces = self.trace.segments(parent, None);
-        self.keep_rewritten_passages(&mut pieces);
-        for piece in pieces {
+        for piece in self.children_to_revert(parent)? {
             let between = (left.replace(piece.last_id()), Some(piece.id));
             match piece.removed {
                 None if self.survives_revert(&piece) => {
@@ -66,7 +78,17 @@ impl<'a> Reverter<'_, '_, 'a> {
             }
         }
         run.into_iter().for_each(|(pieces, place)| self.copy(writer, pieces, place));
-        staying
+        Ok(staying)
+    }
+
+    /// Returns a shared type's children. Those that other users have built on count as earlier edits.
+    fn children_to_revert(&self, parent: Parent<'a>) -> Result<Vec<TraceSegment>, EditedMove> {
+        let mut pieces = self.trace.segments(parent, None);
+        if Amendments::new(self.trace, self.them, pieces.clone()).has_edited_move() {
+            return Err(EditedMove);
+        }
+        self.keep_rewritten_passages(&mut pieces);
+        Ok(Amendments::new(self.trace, self.them, pieces).keep_amended_text())
     }
 
     /// Excludes the passages from the revert that other users have rewritten after the author.
@@ -77,8 +99,7 @@ impl<'a> Reverter<'_, '_, 'a> {
             let with_neighbors = &pieces[start.saturating_sub(1)..pieces.len().min(end + 1)];
             if self.is_rewritten(with_neighbors) {
                 for piece in &mut pieces[start..end] {
-                    piece.added = EditOrigin::Earlier;
-                    piece.removed = piece.removed.map(|_| EditOrigin::Earlier);
+                    piece.attribute_to_earlier_edit();
                 }
             }
             start = end + 1;
@@ -133,22 +154,18 @@ impl<'a> Reverter<'_, '_, 'a> {
     fn would_join_words(&self, passage: &[TraceSegment], old: &TraceSegment) -> bool {
         let visible = Vec::from_iter(passage.iter().filter(|piece| self.survives_revert(piece)));
         visible.windows(2).any(|pair| {
-            let are_joined = pair[0].text().is_some_and(|text| text.ends_with(char::is_alphanumeric))
-                && pair[1].text().is_some_and(|text| text.starts_with(char::is_alphanumeric));
-            are_joined
+            are_joined(pair[0], pair[1])
                 && pair.iter().any(|piece| self.is_restored(piece))
                 && pair.iter().any(|piece| self.is_written_after(piece, old))
         })
     }
 
-    /// Returns true for other users' content that the author has deleted.
     fn is_restored(&self, piece: &TraceSegment) -> bool {
-        piece.added != self.them && piece.removed == Some(self.them)
+        piece.is_restored_by_reverting(self.them)
     }
 
-    /// Returns true for the author's content that another user has deleted.
     fn is_overwritten(&self, piece: &TraceSegment) -> bool {
-        piece.added == self.them && !piece.is_live_or_deleted_by(self.them)
+        piece.is_overwritten_for(self.them)
     }
 
     /// Returns true for another user's content, unless it was written before `old` or together with it.
@@ -210,6 +227,6 @@ impl<'a> Reverter<'_, '_, 'a> {
 }
 
 /// Returns true for letters and digits, and for a shared type such as a paragraph.
-fn has_words(piece: &TraceSegment) -> bool {
+pub(super) fn has_words(piece: &TraceSegment) -> bool {
     piece.as_type().is_some() || piece.text().is_some_and(|text| text.contains(char::is_alphanumeric))
 }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use yrs::{GetString, Map, Text, WriteTxn, Xml, XmlElementPrelim, XmlFragment, XmlTextPrelim};
 
 use super::restore::restore_update;
-use super::revert::revert_update;
+use super::revert::{EditedMove, revert_update};
 use super::schema::DiffKind;
 use super::{Authorship, EditOrigin, Trace, word_diff};
 use crate::text::contents::Contents;
@@ -28,9 +28,18 @@ impl TrackedDocument {
         update.iter().for_each(|update| self.1.add(update, author, author));
     }
 
+    /// Edits the text as a template shows: `[old/new]` replaces `old`, and the rest is the context.
+    fn edit(&mut self, author: EditOrigin, template: &str) {
+        let parts = Vec::from_iter(template.split(['[', '/', ']']));
+        let [before, old, new, after] = parts[..] else { panic!("invalid template: {template}") };
+        let text = self.0.visible().to_string();
+        let start = text.find(&[before, old, after].concat()).expect(template) + before.len();
+        self.splice(author, text[..start].chars().count(), old.chars().count(), new);
+    }
+
     /// Reverts the guest's edits, and returns the text.
     fn reverted(mut self) -> String {
-        let update = self.with_trace(|trace| revert_update(trace, GUEST, FIRST));
+        let update = self.with_trace(|trace| revert_update(trace, GUEST, FIRST).unwrap());
         self.0.apply(&[&update]);
         self.0.visible().to_string()
     }
@@ -77,7 +86,7 @@ proptest! {
             }
             seen.push(before);
         }
-        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST));
+        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST).unwrap());
         let mut peer = TextDocument::load(8, &past.0.document().snapshot().unwrap()).unwrap();
         prop_assert!(matches!(peer.apply(&[&update]).1[..], [Ok(ApplyOutcome::New | ApplyOutcome::Known)]));
         let text: Vec<char> = peer.visible().to_string().chars().collect();
@@ -97,7 +106,7 @@ fn revert_keeps_a_word_that_another_user_has_rewritten() {
         past.splice(GUEST, 3, 2, "20");
         past.splice(GUEST, 6, 3, "new");
         past.splice(EditOrigin::By(0), at, deleted, typed);
-        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST));
+        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST).unwrap());
         past.0.apply(&[&update]);
         assert_eq!(past.0.visible().to_string(), format!("is {expected} old euros"));
     }
@@ -146,6 +155,63 @@ fn revert_forms_no_word_that_nobody_wrote() {
 }
 
 #[test]
+fn revert_keeps_the_text_that_another_user_has_amended() {
+    for (text, guest, user, expected) in [
+        ("Fee: 20\n", "20[/ plus tax of 10]", "10[/0]", "Fee: 20 plus tax of 100\n"),
+        ("Fee: 20\n", "20[/ plus 10\nand more]", "10[/0]", "Fee: 20 plus 100\n"),
+        ("20 euros\n", "[/about 5 or ]20", "[/4]about", "4about 5 or 20 euros\n"),
+        ("Hi. ", "Hi. [/The house 🏠 is red.]", "house[/s]", "Hi. The houses 🏠 is red."),
+        ("- Ana\nEnd\n", "[/- Ben\n- Eve\n]End", "Ben[/ has paid]", "- Ana\n- Ben has paid\nEnd\n"),
+        ("- Ana\nEnd\n", "Ana[/\n- Ben\n- Eve]", "Eve[/ has paid]", "- Ana\n- Eve has paid\nEnd\n"),
+        ("| A | 1 |\n", "|\n[/| B | 2 |\n| C | 3 |\n]", "[2/7]", "| A | 1 |\n| B | 7 |\n"),
+        // These edits do not build on the guest's.
+        ("Hello", "Hello[/ spam ]", "spam [/world]", "Hello world"),
+        ("Hello ", "Hello [/spam]", "spam[/world]", "Hello world"),
+        ("a\n", "a\n[/spam\n]", "spam\n[/mine\n]", "a\nmine\n"),
+        ("a\n", "a\n[/spam\n]", "spam[/\nmine]", "a\n\nmine"),
+        ("a\n100\n", "[100/175]", "175[/ euros]", "a\n100 euros\n"),
+    ] {
+        let mut past = TrackedDocument::new();
+        past.splice(EditOrigin::Earlier, 0, 0, text);
+        past.edit(GUEST, guest);
+        past.edit(EditOrigin::By(0), user);
+        assert_eq!(past.reverted(), expected, "{guest}, then {user}");
+    }
+}
+
+#[test]
+fn revert_removes_what_the_author_has_added_to_a_later_line_of_another_user() {
+    let mut past = TrackedDocument::new();
+    past.edit(GUEST, "[/spam\n]");
+    past.edit(EditOrigin::By(0), "spam\n[/Pay 10]");
+    past.edit(GUEST, "10[/0 euros\n]");
+    assert_eq!(past.reverted(), "Pay 10");
+}
+
+#[test]
+fn move_is_reverted_unless_another_user_has_edited_the_moved_line() {
+    let to_end = ["[Ben open\n/]", "Eve open\n[/Ben open\n]"];
+    let to_end_of_line = ["[\nBen open/]", "Eve open[/\nBen open]"];
+    let swap = ["[Eve open/Ben open]", "Ana open\n[Ben open/Eve open]"];
+    for moves in [to_end, to_end_of_line, swap] {
+        let after = |user| {
+            let mut past = TrackedDocument::new();
+            past.splice(EditOrigin::Earlier, 0, 0, "Ana open\nBen open\nCleo open\nEve open\n");
+            for template in moves {
+                past.edit(GUEST, template);
+            }
+            past.edit(EditOrigin::By(0), user);
+            past
+        };
+        for user in ["Ben [open/paid]", "Ben open[/ today]", "Ben[ open/]"] {
+            let result = after(user).with_trace(|trace| revert_update(trace, GUEST, FIRST));
+            assert_eq!(result, Err(EditedMove), "{moves:?}, then {user}");
+        }
+        assert_eq!(after("Cleo [open/paid]").reverted(), "Ana open\nBen open\nCleo paid\nEve open\n");
+    }
+}
+
+#[test]
 fn long_passage_is_restored_unless_another_user_has_rewritten_it() {
     let original = "A year of work.\n".repeat(40);
     for (typed, is_restored) in [("Who did this?".to_owned(), true), ("A better text.\n".repeat(30), false)] {
@@ -176,8 +242,9 @@ fn rich_text_revert_keeps_paragraph_edited_by_others() {
     }
     edit(EditOrigin::By(0), &mut |txn| texts[1].push(txn, "mine"));
     edit(GUEST, &mut |txn| txn.get_or_insert_xml_fragment("default").remove_range(txn, 0, 1));
-    let update =
-        Trace::read(&document.snapshot().unwrap(), &authorship, |trace| revert_update(trace, GUEST, FIRST));
+    let update = Trace::read(&document.snapshot().unwrap(), &authorship, |trace| {
+        revert_update(trace, GUEST, FIRST).unwrap()
+    });
     assert_eq!(document.accept(&update.unwrap()), Ok(ApplyOutcome::New));
     let read = |txn: &mut yrs::TransactionMut<'_>| {
         let theme = txn.get_or_insert_map("settings").get(txn, "theme").unwrap().to_string(txn);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shared::protocol::lib0::{Lib0Reader, write_number};
+use shared::protocol::lib0::{Lib0Reader, write_byte_string, write_number};
 use yrs::Any;
 use yrs::encoding::read::Cursor;
 
@@ -18,7 +18,7 @@ pub struct Trace<'l, 'a> {
     bytes: &'a [u8],
     lists: &'l Lists<'a>,
     items: Items<'l, 'a>,
-    authorship: &'l Authorship,
+    pub(super) authorship: &'l Authorship,
 }
 
 /// Edits by one client that are adjacent in a list and share the same origins.
@@ -162,6 +162,14 @@ impl TraceSegment {
         Lib0Reader::new(&self.encoded.1).text().ok().filter(|_| self.content == ItemContent::Text)
     }
 
+    /// Returns the part of this text that starts at `id`.
+    pub(super) fn with_text(&self, id: Id, text: &str) -> TraceSegment {
+        let mut bytes = Vec::new();
+        write_byte_string(&mut bytes, text.as_bytes());
+        let len = text.encode_utf16().count() as u32;
+        TraceSegment { id, len, encoded: (content::STRING, bytes), ..*self }
+    }
+
     pub(super) fn as_type<'a>(&self) -> Option<Parent<'a>> {
         matches!(self.content, ItemContent::Type(_)).then_some(Parent::Type(self.id))
     }
@@ -173,5 +181,21 @@ impl TraceSegment {
     /// Returns true if the content has not been deleted, or was deleted by `them`.
     pub(super) fn is_live_or_deleted_by(&self, them: EditOrigin) -> bool {
         self.removed.is_none_or(|removed| removed == them || removed == EditOrigin::Unknown)
+    }
+
+    /// Returns true for other users' content that `them` has deleted.
+    pub(super) fn is_restored_by_reverting(&self, them: EditOrigin) -> bool {
+        self.added != them && self.removed == Some(them)
+    }
+
+    /// Returns true for content by `them` that another user has deleted.
+    pub(super) fn is_overwritten_for(&self, them: EditOrigin) -> bool {
+        self.added == them && !self.is_live_or_deleted_by(them)
+    }
+
+    /// Makes a revert leave this content as it is.
+    pub(super) fn attribute_to_earlier_edit(&mut self) {
+        self.added = EditOrigin::Earlier;
+        self.removed = self.removed.map(|_| EditOrigin::Earlier);
     }
 }
