@@ -64,12 +64,28 @@ fn plain_text_edit_keeps_quill_images_and_formatting() {
         ("Title#Body\n", "Title\nBody", "Body\nTitle", Some("Body\nTitle#")),
         ("Title#a b c\n", "Title\na b c\n", "a b c\nTitle\n", None),
         ("*one* two\n", "one two", "two one", None),
+        ("Title#Old intro\nBody\n", "\nOld intro", " two", Some("Title two#Body\n")),
+        ("Pay tax\nBuy tea#", "tax\nBuy tea", "taxes", Some("Pay taxes\n")),
+        ("Title#Body\n", "Title", "Title two\nIntro", Some("Title two#Intro\nBody\n")),
+        ("Title#Body\n", "Title", "Heading\nIntro", Some("Heading#Intro\nBody\n")),
+        ("Pay rent#", "Pay", "Order cake\nSend", Some("Order cake\nSend rent#")),
+        ("One two#", " ", "\n", Some("One#two#")),
+        ("Title#Body\n", "\n", " ", None),
+        ("Cat\n@\nDog\n@\n", "Cat\n\nDog", "Dog\n\nCat", None),
+        ("Cat @\nDog\n", "Cat \nDog", "Dog\nCat ", None),
     ] {
         let mut text = quill(before);
         let result = text.replace_text(&[(find(&text, wanted), with)]);
         assert_eq!(result.is_ok(), after.is_some(), "{before:?} with {with:?}: {result:?}");
         assert_eq!(types(&text), types(&quill(after.unwrap_or(before))), "{before:?} with {with:?}");
     }
+}
+
+#[test]
+fn letter_that_is_reused_from_a_deleted_line_does_not_bring_its_format() {
+    let mut text = quill("Pay tax\nBuy tea#");
+    text.replace_text(&[(7..11, ""), (13..15, "oday")]).unwrap();
+    assert_eq!(types(&text), types(&quill("Pay tax today\n")));
 }
 
 proptest! {
