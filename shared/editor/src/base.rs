@@ -3,6 +3,9 @@
 //! Addresses follow the rows and columns that were inserted, deleted or sorted since. A command is rejected
 //! if its cells cannot be followed, or if it would overwrite or delete a cell that has changed since.
 
+use std::collections::HashMap;
+
+use rustidocs_sheet::formula::references::reference_highlights;
 use rustidocs_sheet::{Axis, Cell, CellKey, CellRange, EditError, Position, Sheet, SheetId, Workbook};
 use shared::error_code::ErrorCode;
 use shared::limits::SHEET_CELLS_MAX;
@@ -14,6 +17,9 @@ use crate::outcome::{CommandRejection, reject};
 use crate::reference::SheetScope;
 use crate::values::CellValue;
 
+/// Maximum number of cells that are compared with the ranges in one command's formulas.
+const COMPARED_CELLS_MAX: usize = 32 * SHEET_CELLS_MAX;
+
 /// The differences between a request's base and the workbook before its first command.
 #[derive(Debug)]
 pub struct WorkbookBase<'w> {
@@ -21,6 +27,8 @@ pub struct WorkbookBase<'w> {
     /// The current layout, if it differs from that of the base.
     new_layout: Option<u64>,
     changed: Vec<ChangedCell>,
+    /// For each sheet whose cells have changed their order, the old and the new position of every cell.
+    reordered: HashMap<SheetId, Vec<(Position, Position)>>,
 }
 
 #[derive(Debug)]
@@ -37,6 +45,7 @@ impl<'w> WorkbookBase<'w> {
     pub fn new(base: &'w Workbook, now: &Workbook) -> WorkbookBase<'w> {
         let new_layout = Some(now.layout_id()).filter(|layout| *layout != base.layout_id());
         let mut changed = Vec::new();
+        let mut reordered = HashMap::new();
         for sheet in now.sheets() {
             let old_sheet = base.sheet(sheet.id());
             let follow = |from: &Sheet, to: &Sheet, at| match new_layout {
@@ -61,13 +70,19 @@ impl<'w> WorkbookBase<'w> {
                 }
             }
             let Some(old_sheet) = old_sheet else { continue };
-            for at in placed_cells(old_sheet).filter_map(|(at, _)| follow(old_sheet, sheet, at)) {
-                if cell_at(sheet, at).is_none() {
-                    add(at);
+            let places =
+                placed_cells(old_sheet).filter_map(|(at, _)| Some((at, follow(old_sheet, sheet, at)?)));
+            let mut places = Vec::from_iter(places);
+            for (_, at) in &places {
+                if cell_at(sheet, *at).is_none() {
+                    add(*at);
                 }
             }
+            if new_layout.is_some() && is_reordered(&mut places) {
+                reordered.insert(sheet.id().clone(), places);
+            }
         }
-        WorkbookBase { base, new_layout, changed }
+        WorkbookBase { base, new_layout, changed, reordered }
     }
 
     /// Returns the workbook to which the client's addresses refer.
@@ -90,9 +105,48 @@ impl<'w> WorkbookBase<'w> {
 
         let old = SheetScope::new(self.base, &command.sheet)?;
         let new = SheetScope::new(now, &command.sheet)?;
+        let written = formulas(&mut command.operation);
         command.rebase(self.base, now);
         follow_operation(&mut command.operation, &old, &new)?;
+        self.check_ranges(&written, &formulas(&mut command.operation), now, old.sheet.id())?;
         Ok(command)
+    }
+
+    /// Checks that the ranges in formulas still contain the same cells. A range stays in place when cells are
+    /// sorted into or out of it.
+    fn check_ranges(
+        &self,
+        written: &[String],
+        rebased: &[String],
+        now: &Workbook,
+        home: &SheetId,
+    ) -> Result<(), CommandRejection> {
+        if self.reordered.is_empty() {
+            return Ok(());
+        }
+        let mut compared = 0;
+        for (written, rebased) in written.iter().zip(rebased) {
+            let old_references = reference_highlights(written, self.base, home);
+            let new_references = reference_highlights(rebased, now, home);
+            if old_references.len() != new_references.len() {
+                return Err(CommandRejection::Gone);
+            }
+
+            for (old, new) in old_references.iter().zip(&new_references) {
+                let Some(places) = self.reordered.get(&old.sheet).filter(|_| old.range.cell_count() > 1)
+                else {
+                    continue;
+                };
+                let crosses_edge = |(from, to): &(Position, Position)| {
+                    old.range.contains((from.row, from.col)) != new.range.contains((to.row, to.col))
+                };
+                compared += places.len();
+                if compared > COMPARED_CELLS_MAX || places.iter().any(crosses_edge) {
+                    return Err(moved());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Checks the workbook after a command.
@@ -113,6 +167,27 @@ impl<'w> WorkbookBase<'w> {
         }
         Ok(())
     }
+}
+
+/// Returns true if any two of these cells, given by their old and new positions, have changed places.
+fn is_reordered(places: &mut [(Position, Position)]) -> bool {
+    let coordinates: [fn(&Position) -> usize; 2] = [|at| at.row, |at| at.col];
+    coordinates.into_iter().any(|coordinate| {
+        places.sort_unstable_by_key(|(old, new)| (coordinate(old), coordinate(new)));
+        !places.is_sorted_by_key(|(_, new)| coordinate(new))
+    })
+}
+
+/// Returns the formulas that an operation writes.
+fn formulas(operation: &mut Operation) -> Vec<String> {
+    let Operation::SetValues { values, raw: false, .. } = operation else {
+        return Vec::from_iter(operation.formula().cloned());
+    };
+    let formula = |value: &CellValue| match value {
+        CellValue::Text(text) if text.starts_with('=') => Some(text.clone()),
+        _ => None,
+    };
+    values.iter().flatten().filter_map(formula).collect()
 }
 
 fn follow_operation(

@@ -63,7 +63,7 @@ impl ScratchText {
         let mut offsets = self.offsets(base, view, before)?;
         let mut change = Some(Alignment::unchanged());
         let results = commands::run_all(commands, pending, |mut command, pending| {
-            offsets.map(&mut command)?;
+            offsets.map(&mut command, &self.document)?;
             let outcome = apply_to_text(&mut self.document, command)?;
             pending.add(outcome.updates)?;
             match outcome.splices {

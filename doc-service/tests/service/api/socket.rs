@@ -152,10 +152,10 @@ async fn offsets_are_mapped_from_their_base_on_any_service() {
             { "do": "insert", "at": 0, "text": "🙂 " },
             { "do": "replace", "find": "euros", "with": "dollars" },
             { "do": "insert", "at": 17, "text": " now" },
-            { "do": "delete", "at": 1, "length": 1 },
+            { "do": "delete", "at": 0, "length": 1 },
         ]);
         assert_eq!(socket.ask(json!({ "commands": commands, "base": base })).await["type"], "result");
-        assert_eq!(content(service, id), "🙂Do Pay 250 dollars now.");
+        assert_eq!(content(service, id), " Do Pay 250 dollars now.");
         assert_eq!(socket.ask(insert(0, "x", &json!("0000000000000007"))).await["code"], "unknown_base");
     }
 }

@@ -5,6 +5,10 @@ use crate::base::WorkbookBase;
 
 const DEBTS: &str = "Name\tOwes\ncleo\t3\nana\t1\nben\t2";
 
+fn total(formula: &str) -> Value {
+    json!({"do": "type", "cell": "C1", "text": formula})
+}
+
 /// Runs another user's command, and then one that was written before it. Returns the cells A1:C5.
 fn run_after(other: &Value, mine: &Value) -> Result<String, &'static str> {
     let mut fixture = Fixture::with_rows(DEBTS);
@@ -40,6 +44,8 @@ fn addresses_follow_their_cells() {
         (&sort, &pay, "Name Owes, ana 0, ben 2, cleo 3, "),
         (&delete, &pay, "Name Owes, ana 0, ben 2, , "),
         (&insert, &formulas, "Name Owes, , cleo 3, ana 1 =B4, ben 2 =B5"),
+        (&sort, &total("=SUM(B2:B4)"), "Name Owes =SUM(B2:B4), ana 1, ben 2, cleo 3, "),
+        (&insert, &total("=SUM(B2:B3)"), "Name Owes =SUM(B3:B4), , cleo 3, ana 1, ben 2"),
         (&sort, &delete, "Name Owes, ana 1, ben 2, , "),
         (
             &sort,
@@ -63,7 +69,10 @@ fn command_is_rejected_if_its_cells_have_changed_or_cannot_be_followed() {
     let raise = json!({"do": "type", "cell": "B3", "text": "9"});
     let delete = json!({"do": "delete", "range": "3:3", "axis": "rows"});
     let insert = json!({"do": "insert", "range": "3:3", "axis": "rows"});
+    let sort = json!({"do": "sort", "range": "A1", "by": [{"column": "Name"}], "header": true});
     for (other, mine, code) in [
+        (&sort, &total("=SUM(B2:B3)"), "moved"),
+        (&sort, &json!({"do": "set_values", "range": "C1", "values": [[1, "=MAX(B3:B4)"]]}), "moved"),
         (&raise, &pay, "edit_conflict"),
         (&json!({"do": "clear", "range": "B3"}), &pay, "edit_conflict"),
         (&raise, &delete, "edit_conflict"),

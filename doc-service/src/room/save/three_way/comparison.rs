@@ -335,6 +335,6 @@ pub(super) fn words(text: &str) -> Vec<&str> {
 
 /// Punctuation belongs to its word, so that `1,000.50` is never split. Chinese and Japanese have no spaces,
 /// so their words extend to the next ideographic comma or period.
-pub(super) fn is_word_part(character: char) -> bool {
+pub(crate) fn is_word_part(character: char) -> bool {
     !character.is_whitespace() && !matches!(character, '、' | '。')
 }

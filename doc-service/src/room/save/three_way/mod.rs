@@ -19,7 +19,8 @@ use std::ops::Range;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use self::comparison::{Change, Comparison, is_word_part};
+pub(crate) use self::comparison::is_word_part;
+use self::comparison::{Change, Comparison};
 use self::lines::split_lines;
 use self::moves::LineNumbers;
 use super::changes::Hunk;
