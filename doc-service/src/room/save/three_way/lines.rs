@@ -43,6 +43,8 @@ pub(super) struct LineMatching<'a> {
     pub(super) counterparts: Vec<Option<Counterpart>>,
     /// The old line that each new line comes from.
     pub(super) sources: Vec<Option<usize>>,
+    /// True for each old line that was moved, or that another line was moved across.
+    pub(super) is_reordered: Vec<bool>,
     /// The lines that contain each word of the changed lines.
     word_places: HashMap<&'a str, [Place; 2]>,
 }
@@ -93,6 +95,7 @@ impl<'a> LineMatching<'a> {
         let mut matching = LineMatching {
             counterparts: vec![None; old.len()],
             sources: vec![None; new.len()],
+            is_reordered: vec![false; old.len()],
             old,
             new,
             word_places: HashMap::new(),
@@ -109,6 +112,7 @@ impl<'a> LineMatching<'a> {
         matching.doubt_moves(&half_kept);
         matching.match_remaining_equal_lines(deadline);
         matching.match_by_position();
+        matching.mark_reordered();
         matching
     }
 
@@ -290,6 +294,22 @@ impl<'a> LineMatching<'a> {
             if let Some(counterpart) = &mut self.counterparts[old] {
                 counterpart.is_moved = false;
             }
+        }
+    }
+
+    fn mark_reordered(&mut self) {
+        let counterparts = self.counterparts.iter().enumerate();
+        let matched = counterparts.filter_map(|(old, counterpart)| Some((old, counterpart.as_ref()?.line)));
+
+        let mut highest_before = 0;
+        for (old, new) in matched.clone() {
+            self.is_reordered[old] |= new < highest_before;
+            highest_before = highest_before.max(new);
+        }
+        let mut lowest_after = usize::MAX;
+        for (old, new) in matched.rev() {
+            self.is_reordered[old] |= new > lowest_after;
+            lowest_after = lowest_after.min(new);
         }
     }
 

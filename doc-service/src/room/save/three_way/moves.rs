@@ -83,7 +83,7 @@ fn replace(text: &str, mut replacements: Vec<(usize, usize, String)>) -> String 
     result + &text[at..]
 }
 
-/// Finds the lines that one side has moved, and that the other side has deleted, moved elsewhere, or
+/// Finds the lines that one side has moved, and that the other side has deleted, reordered, or
 /// continued with a new line. These changes need not overlap, but they contradict each other.
 pub(super) fn contested_lines(base: &str, sides: &[Side<'_>; 2]) -> Vec<TextConflict> {
     let [current, written] = sides;
@@ -116,6 +116,10 @@ fn is_contested(line: usize, moving_side: &Side<'_>, other_side: &Side<'_>) -> b
 
     if in_mover.is_moved && in_other.is_moved {
         return insertion(moving_side, in_mover.line) != insertion(other_side, in_other.line);
+    }
+
+    if in_mover.is_moved && other.is_reordered[line] {
+        return true;
     }
 
     // A new line may belong to the line above it, except in a table.

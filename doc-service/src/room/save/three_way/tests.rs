@@ -63,6 +63,27 @@ fn doubtful_merges_are_conflicts() {
 }
 
 #[test]
+fn move_is_kept_or_conflicts_with_another_move() {
+    const NAMES: [&str; 4] = ["Ana", "Ben", "Cleo", "Dora"];
+    let moved = |from: usize, to: usize| {
+        let mut names = NAMES.to_vec();
+        names.remove(from);
+        names.insert(to, NAMES[from]);
+        names.iter().map(|name| format!("| {name} | open |\n")).collect::<String>()
+    };
+    let texts = BTreeSet::from_iter((0..16).map(|number| moved(number / 4, number % 4)));
+    for (current, written) in texts.iter().flat_map(|current| texts.iter().map(move |other| (current, other)))
+    {
+        let merged = merge(&moved(0, 0), current, written);
+        for (first, second) in (0..4).flat_map(|second| (0..second).map(move |first| (first, second))) {
+            let is_swapped = |text: &str| text.find(NAMES[first]) > text.find(NAMES[second]);
+            let is_lost = (is_swapped(current) || is_swapped(written)) && !is_swapped(&merged.text);
+            assert!(!is_lost || !merged.conflicts.is_empty(), "{current}and\n{written}gave\n{}", merged.text);
+        }
+    }
+}
+
+#[test]
 fn edit_is_never_merged_into_another_item() {
     for [base, current, written] in [
         [
