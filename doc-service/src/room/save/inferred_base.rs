@@ -2,7 +2,8 @@
 //!
 //! The base is the snapshot that the value replaced, unless the value shows that it came from an older one.
 //! The changes that users have typed are examined from the newest to the oldest. If the value contains the
-//! words of a change, the script has read it, and the search ends. If the value has the text from before the
+//! words of a change, the script has read it. The search then ends, unless they are so few that the script may
+//! have written the same ones by chance. If the value has the text from before the
 //! change instead, the script may have missed it. The change is then kept, and reported as a conflict,
 //! because the script may also have meant to undo it. If nothing shows an older base, the value applies, but
 //! the typing that it replaces without a sign of having read it is reported.
@@ -77,11 +78,16 @@ impl BareWrite<'_> {
         let written = self.text.to_lowercase();
         let written = Words::new(&written);
 
+        let latest = overwritten.to_lowercase();
+        let latest = Words::new(&latest);
+
         let mut weave = Weave::from_text(overwritten);
         let mut newer = overwritten.to_lowercase();
         let mut bases = OlderBases::default();
         let mut missed_recent = false;
         let mut replaces_typing = false;
+        let mut may_have_read_later = false;
+        let mut neighbors = HashSet::new();
         let mut compared = 0;
         for change in self.snapshots.changes.iter().filter(|change| !change.hunks.is_empty()) {
             let age = Duration::from_millis(self.now_ms.saturating_sub(change.at_ms));
@@ -98,19 +104,26 @@ impl BareWrite<'_> {
 
             let candidate = String::from_utf8_lossy(&Vec::from_iter(weave.seen())).into_owned();
             let older = candidate.to_lowercase();
-            let evidence = Evidence::find(&Words::new(&older), &Words::new(&newer), &written);
-            if evidence.was_read {
+            let evidence =
+                Evidence::find([&Words::new(&older), &Words::new(&newer), &latest], &written, &mut neighbors);
+            newer = older;
+            if evidence.reading == Reading::Certain {
                 break;
+            }
+            may_have_read_later |= evidence.reading == Reading::Likely;
+            if evidence.reading == Reading::Likely {
+                continue;
             }
 
             let similarity = sketch.compare(candidate.bytes());
-            let is_closer = similarity.distance() < least_distance;
-            let was_missed = if age <= RECENT {
+            let is_closer = similarity.distance() < least_distance && !may_have_read_later;
+            let looks_older = is_closer || evidence.lacks_typed_words || evidence.has_older_order;
+            let was_missed = if age <= RECENT && !may_have_read_later {
                 let is_related = similarity.shared * 4 > similarity.base || evidence.keeps_older_words;
-                (self.is_edited || is_related) && (is_closer || evidence.lacks_typed_words)
+                (self.is_edited || is_related) && looks_older
             } else {
                 let is_related = similarity.shared * 2 > similarity.base.max(similarity.text);
-                is_closer && !evidence.replaces_typed_words && (is_related || evidence.keeps_older_words)
+                looks_older && !evidence.replaces_typed_words && (is_related || evidence.keeps_older_words)
             };
             // The deletion and the typing may be in different snapshots.
             replaces_typing |= evidence.replaces_typed_words;
@@ -123,7 +136,6 @@ impl BareWrite<'_> {
             } else if is_in_doubt {
                 bases.possible = Some(candidate);
             }
-            newer = older;
         }
 
         // An empty value clears a new document, although it equals the first snapshot.
@@ -135,8 +147,9 @@ impl BareWrite<'_> {
 /// What a value reveals about one change between two snapshots.
 #[derive(Debug)]
 struct Evidence {
-    /// The value contains enough of the typed words.
-    was_read: bool,
+    reading: Reading,
+    /// The change moved or deleted lines, and the value has them as they were.
+    has_older_order: bool,
     /// The change added words, and the value has none of them.
     lacks_typed_words: bool,
     /// The words were typed within a line, and the value has other words in just their place.
@@ -147,18 +160,54 @@ struct Evidence {
     change_deletes_words: bool,
 }
 
+/// Whether a value shows that its script has read a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Reading {
+    NoSign,
+    /// The value contains at least half of a few typed words.
+    Likely,
+    Certain,
+}
+
 impl Evidence {
-    fn find(older: &Words<'_>, newer: &Words<'_>, written: &Words<'_>) -> Evidence {
+    /// Examines the change from `older` to `newer`. `latest` is the overwritten snapshot. `neighbors` collects
+    /// the words that the value has next to typed ones, because later typing can separate a word from those
+    /// that it was typed between.
+    fn find(
+        [older, newer, latest]: [&Words<'_>; 3],
+        written: &Words<'_>,
+        neighbors: &mut HashSet<String>,
+    ) -> Evidence {
         // A typed word only counts next to one of its neighbors, because any text may contain a common word.
+        // Its line must also be there: `Cleo open` is no sign of having read `Ben open`.
         let is_copied = |pair: &&[&str]| newer.count(pair).min(written.count(pair)) > older.count(pair);
-        let copied: HashSet<&str> = newer.all.windows(2).filter(is_copied).flatten().copied().collect();
-        let typed = Vec::from_iter(newer.distinct().filter(|word| newer.count(word) > older.count(word)));
+        let is_in_value = |line: &&[&str]| label(line).is_none_or(|label| written.count(&[label]) > 0);
+        let lines = || newer.lines().filter(is_in_value);
+        let pairs = lines().flat_map(|line| line.windows(2));
+        neighbors.extend(pairs.filter(is_copied).flatten().map(|word| (*word).to_owned()));
+        let copied: HashSet<&str> =
+            lines().flatten().copied().filter(|word| neighbors.contains(*word)).collect();
+
+        // Words that users have since changed again cannot be expected in the value.
+        let was_typed = |word: &&[&str]| {
+            newer.count(word) > older.count(word)
+                && (latest.count(word) > older.count(word) || copied.contains(word[0]))
+        };
+        let typed = Vec::from_iter(newer.distinct().filter(was_typed));
         let novel = Vec::from_iter(typed.iter().copied().filter(|word| older.count(word) == 0));
         let count_copied = |words: &[&[&str]]| words.iter().filter(|word| copied.contains(word[0])).count();
-        let was_read = match count_copied(&novel) {
-            0 => novel.is_empty() && 2 * count_copied(&typed) > typed.len(),
-            found => found >= CONVINCING_WORDS || 2 * found >= novel.len(),
+        let reading = match count_copied(&novel) {
+            CONVINCING_WORDS.. => Reading::Certain,
+            0 if novel.is_empty() && 2 * count_copied(&typed) > typed.len() => Reading::Likely,
+            found if found > 0 && 2 * found >= novel.len() => Reading::Likely,
+            _ => Reading::NoSign,
         };
+
+        let is_in_value = |pair| written.line_order.contains(pair);
+        let mut broken_up = older.line_order.difference(&newer.line_order);
+        let has_older_order = typed.is_empty()
+            && broken_up.any(|pair| is_in_value(pair) && !latest.line_order.contains(pair))
+            && !newer.line_order.difference(&older.line_order).all(is_in_value);
 
         let has_older_neighbors =
             older.all.windows(2).any(|pair| older.count(pair).min(written.count(pair)) > newer.count(pair));
@@ -177,7 +226,8 @@ impl Evidence {
         };
         Evidence {
             change_deletes_words: older.distinct().any(is_deleted),
-            was_read,
+            reading,
+            has_older_order,
             lacks_typed_words: !typed.is_empty() && count_copied(&typed) == 0,
             replaces_typed_words: !typed.is_empty()
                 && !adds_line
@@ -195,6 +245,8 @@ struct Words<'a> {
     /// How often each word occurs, and each pair of adjacent words.
     singles: HashMap<&'a str, usize>,
     pairs: HashMap<(&'a str, &'a str), usize>,
+    /// The [`label`]s of each two adjacent lines. An empty one stands for the start or the end of the text.
+    line_order: HashSet<(&'a str, &'a str)>,
 }
 
 impl<'a> Words<'a> {
@@ -216,7 +268,17 @@ impl<'a> Words<'a> {
             *singles.entry(pair[1]).or_default() += 1;
             *pairs.entry((pair[0], pair[1])).or_default() += 1;
         }
-        Words { all, singles, pairs }
+
+        let labels = all.split(|word| word.is_empty()).filter_map(label);
+        let labels = Vec::from_iter([""].into_iter().chain(labels).chain([""]));
+        let line_order = labels.windows(2).map(|pair| (pair[0], pair[1])).collect();
+        Words { all, singles, pairs, line_order }
+    }
+
+    /// Returns the words of each line, with the empty words around them.
+    fn lines(&self) -> impl Iterator<Item = &[&'a str]> {
+        let breaks = || (0..self.all.len()).filter(|at| self.all[*at].is_empty());
+        breaks().zip(breaks().skip(1)).map(|(start, end)| &self.all[start..=end])
     }
 
     /// Returns how often a word, or a pair of adjacent words, occurs.
@@ -237,6 +299,11 @@ impl<'a> Words<'a> {
     fn distinct(&self) -> impl Iterator<Item = &[&'a str]> {
         self.singles.keys().filter(|word| !word.is_empty()).map(std::slice::from_ref)
     }
+}
+
+/// Returns the word that identifies a line: the first one that is not a number or a checkbox.
+fn label<'a>(line: &[&'a str]) -> Option<&'a str> {
+    line.iter().copied().find(|word| word.len() > 1 && word.contains(char::is_alphabetic))
 }
 
 /// The bytes of the overwritten snapshot and an earlier snapshot, interleaved.

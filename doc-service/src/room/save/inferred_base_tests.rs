@@ -166,6 +166,83 @@ fn typing_that_a_slow_script_may_have_missed_is_kept_and_reported() {
 }
 
 #[test]
+fn words_that_a_script_shares_by_chance_do_not_erase_typing() {
+    for seconds in [1, 40] {
+        for (snapshots, text, kept) in [
+            (&["Ana paid\n", "Ana paid\nBen open\n"][..], "Ana paid\nCleo open\n", &["Ben open"][..]),
+            (
+                &["Ana paid\n", "Ana paid\nBen ", "Ana paid\nBen open\n"],
+                "Ana paid\nCleo open\n",
+                &["Ben open"],
+            ),
+            (
+                &["| Ana | paid |\n", "| Ana | paid |\n| Ben | open |\n"],
+                "| Ana | paid |\n| Eve | open |\n",
+                &["| Ben | open |"],
+            ),
+            (
+                &["Log\n", "Log\nAna will call the bank\n"],
+                "Log\nBen will call the plumber\n",
+                &["Ana will call the bank"],
+            ),
+            (
+                &[
+                    "Notes\nAna paid\n",
+                    "Notes\nWe meet on Friday\nAna paid\n",
+                    "Notes\nWe meet on Friday\nAna paid\nBen open\n",
+                ],
+                "Notes\nAna paid\nCleo open\n",
+                &["We meet on Friday", "Ben open"],
+            ),
+            (
+                &[
+                    "Status: open\nAna\n",
+                    "Status: open\nAna\nBen owes forty\n",
+                    "Status: done\nAna\nBen owes forty\n",
+                ],
+                "Status: done\nAna\n",
+                &["Ben owes forty"],
+            ),
+        ] {
+            let mut story = Scenario::from_snapshots(snapshots).advance(seconds);
+            let merged = story.set(text).to_owned();
+            for line in text.lines().chain(kept.iter().copied()) {
+                assert_eq!(merged.lines().filter(|found| *found == line).count(), 1, "{line} in {merged:?}");
+            }
+            assert!(story.reported > 0, "{text}");
+        }
+    }
+}
+
+#[test]
+fn script_that_has_read_the_latest_words_can_change_earlier_ones() {
+    let snapshots = [
+        "Ana pad\n",
+        "Ana pad\nBen ",
+        "Ana pad\nBen opn",
+        "Ana paid\nBen open",
+        "Ana paid\nBen open\nCleo late",
+    ];
+    let mut story = Scenario::from_snapshots(&snapshots);
+    assert_eq!(story.set("Ana paid\nBen paid\nCleo late"), "Ana paid\nBen paid\nCleo late");
+}
+
+#[test]
+fn slow_script_does_not_undo_a_move() {
+    let table = |rows: [&str; 4]| rows.map(|row| format!("| {row} |\n")).concat();
+    let before = table(["Ana | open", "Ben | open", "Cleo | open", "Dora | open"]);
+    let after = table(["Ana | open", "Cleo | open", "Dora | open", "Ben | open"]);
+    let pay = |text: &str| text.replace("Ana | open", "Ana | paid");
+    for seconds in [1, 40] {
+        for (read, reported) in [(&before, true), (&after, false)] {
+            let mut story = Scenario::from_snapshots(&[&before, &after]).advance(seconds);
+            assert_eq!(story.set(&pay(read)), pay(&after));
+            assert_eq!(story.reported > 0, reported);
+        }
+    }
+}
+
+#[test]
 fn typing_that_a_value_replaces_is_reported_unless_the_value_shows_that_it_was_read() {
     for (snapshots, text) in [
         (["Pay 100 euros to Ana", "Pay 250 euros to Ana"], "Pay 175 euros to Ana"),
