@@ -1,13 +1,14 @@
-"""Measures what large sheets and many sheets cost a service: `measure.py PATH/rustidocs-server`.
+"""Measures what large sheets and many sheets cost a service: `measure.py PATH/rustidocs-server ROUNDS`.
 
-Prints one object of JSON. Processor time is that of the service, its node and all its helper processes.
+Prints one object of JSON. CPU time is that of the service, its node and all its helper processes.
 Memory is that of the service with its helpers, without the node (proportional set size).
 """
-import http.client, json, os, random, resource, socket, subprocess, sys, tempfile, time
+import http.client, json, os, random, resource, socket, statistics, subprocess, sys, tempfile, time
 from contextlib import contextmanager
 from pathlib import Path
 
 ROWS, SHEETS, APPENDS, UPDATES = 50_000, 2_000, 300, 3_000
+ROUNDS = int(sys.argv[2])
 
 
 class Service:
@@ -55,7 +56,7 @@ class Service:
         return int(read(f"/proc/{self.pid}/status").partition("VmHWM:")[2].split()[0]) / 1024
 
     def cost_s(self, work):
-        """Returns the processor time of some work, with the saves that follow it."""
+        """Returns the CPU time of some work, with the saves that follow it."""
         before = self.cpu_s()
         work()
         done = self.cpu_s()
@@ -100,19 +101,26 @@ def orders():
     return "".join(map(row, range(ROWS))).encode()
 
 
+def append_ms(service, sheet):
+    """Returns the CPU time of appending one row to an open spreadsheet."""
+    command = {"do": "append_rows", "values": [[1, "tea", 3, 4.5]]}
+    append = lambda: service.ask("POST", f"/documents/{sheet}/commands", {"commands": [command]})
+    # The first row loads the document.
+    service.cost_s(append)
+    return service.cost_s(lambda: [append() for _ in range(APPENDS)]) * 1e3 / APPENDS
+
+
 def large_sheet(service):
     file, figures = orders(), {}
     figures["import_s"] = service.cost_s(lambda: service.ask("POST", "/imports?id=large", file))
     figures["import_mb"] = service.peak_mb()
     figures["export_s"] = service.cost_s(lambda: service.ask("GET", "/documents/large/content?as=xlsx"))
     figures["export_mb"] = service.peak_mb()
-    service.ask("POST", "/documents", {"kind": "sheet", "id": "empty"})
-    for sheet in ("empty", "large"):
-        append = lambda: service.ask("POST", f"/documents/{sheet}/commands",
-                                     {"commands": [{"do": "append_rows", "values": [[1, "tea", 3, 4.5]]}]})
-        # The first row loads the document.
-        figures[f"first_{sheet}_s"] = service.cost_s(append)
-        figures[f"append_{sheet}_ms"] = service.cost_s(lambda: [append() for _ in range(APPENDS)]) * 1e3 / APPENDS
+    for number in range(ROUNDS):
+        service.ask("POST", "/documents", {"kind": "sheet", "id": f"empty-{number}"})
+    rounds = [(append_ms(service, f"empty-{number}"), append_ms(service, "large")) for number in range(ROUNDS)]
+    figures["append_empty_ms"], figures["append_large_ms"] = map(statistics.median, zip(*rounds))
+    figures["append_ratio"] = statistics.median(large / empty for empty, large in rounds)
     figures["loaded_mb"] = service.peak_mb()
     return figures
 

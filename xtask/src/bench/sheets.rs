@@ -9,8 +9,9 @@ use crate::repository::{profile_dir, root};
 
 const HOW: &str = "`rustidocs-server --data` imports a CSV file with 50,000 rows and 7 columns. CPU time \
                    covers the service, its node and its helper processes until saving completes. An API \
-                   client then appends 300 rows, one at a time. A second service holds 2,000 spreadsheets \
-                   with one formula each, and a browser client opens every one. This benchmark runs once.";
+                   client then appends 300 rows, one at a time, in alternating rounds with an empty sheet. A \
+                   second service holds 2,000 spreadsheets with one formula each, and a browser client opens \
+                   every one. The other measurements run once.";
 
 const FORMULAS_HOW: &str = "An xlsx file has 10,000 rows with 3 constants and 9 formulas each. Headless \
                             LibreOffice starts, loads and recalculates it, and writes CSV. A running service \
@@ -43,7 +44,7 @@ fn formulas(rounds: usize) -> Result<ReportSection, String> {
 
 /// Runs this benchmark and returns its tables.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
-    let json = run_script("measure.py", 1)?;
+    let json = run_script("measure.py", rounds)?;
     let row = |what: &str, name, unit, goal| {
         json_metric(&json, name).map(|figure| ReportRow::new(what, format!("{figure} {unit}"), figure, goal))
     };
@@ -56,7 +57,10 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         row("import: peak service memory", "import_mb", "MB", Goal::AtMost(200.0))?,
         row("export as xlsx: CPU time", "export_s", "s", Goal::AtMost(2.0))?,
         row("export as xlsx: peak service memory", "export_mb", "MB", Goal::AtMost(303.0))?,
-        ratio("appending a row: CPU time", "append_large_ms", "append_empty_ms", 1.5)?,
+        ReportRow {
+            figure: json_metric(&json, "append_ratio")?,
+            ..ratio("appending a row: CPU time", "append_large_ms", "append_empty_ms", 1.5)?
+        },
         ratio(
             "each of 3,000 record updates, against a table of 10",
             "update_long_ms",
