@@ -51,7 +51,7 @@ impl Offsets {
         self.common_prefix
     }
 
-    /// Makes a command's offset refer to the current text. Fails if the words there have changed since the base.
+    /// Makes a command's offset refer to the current text. Fails if the words there have changed.
     pub(in crate::replica::calls) fn map(
         &mut self,
         command: &mut TextCommand,
@@ -125,8 +125,8 @@ impl Offsets {
     }
 }
 
-/// Checks that an edit cannot form a word that nobody wrote, by the same rule as a merge: the words that it
-/// touches must be unchanged since the base. `old` and `new` are the replaced range in the base and in `text`.
+/// Checks that an edit cannot form a word that nobody wrote, as a merge does: the words that it touches must
+/// be unchanged since the base. `old` and `new` are the replaced range in the base and in `text`.
 fn check_words(
     alignment: &Alignment,
     text: &VisibleText,
@@ -134,12 +134,18 @@ fn check_words(
     new: &Range<usize>,
     inserted: &str,
 ) -> Result<(), Problem> {
-    let is_word = |at: usize| text.slice(at..at + 1).starts_with(is_word_part);
+    // An insertion replaces nothing that a sign or a unit could belong to, so it only needs whole numbers
+    // and words. Users can then type on either side of a symbol at once.
+    let is_part = |character: char| match new.is_empty() {
+        true => character.is_alphanumeric() || matches!(character, '.' | ','),
+        false => is_word_part(character),
+    };
+    let is_word = |at: usize| text.slice(at..at + 1).starts_with(is_part);
     let follows_word = |at: usize| at.checked_sub(1).is_some_and(is_word);
-    let opens_word = is_word(new.start)
-        || if inserted.is_empty() { is_word(new.end) } else { inserted.starts_with(is_word_part) };
-    let closes_word = follows_word(new.end)
-        || if inserted.is_empty() { follows_word(new.start) } else { inserted.ends_with(is_word_part) };
+    let is_deletion = inserted.is_empty();
+    let opens_word = is_word(new.start) || inserted.starts_with(is_part) || is_deletion && is_word(new.end);
+    let closes_word =
+        follows_word(new.end) || inserted.ends_with(is_part) || is_deletion && follows_word(new.start);
     let before = (0..new.start).rev().take_while(|at| opens_word && is_word(*at)).count();
     let after = (new.end..text.len()).take_while(|at| closes_word && is_word(*at)).count();
 
@@ -166,7 +172,7 @@ mod tests {
 
     const BASE: &str = "Pay 100 euros\nBen owes 20\n30 days\n";
 
-    /// Runs a command that was written for [`BASE`], after another one. Returns the text, unless it conflicts.
+    /// Runs a command that was written for [`BASE`], after another one. Returns `None` if it conflicts.
     fn run_after(other: &Value, mine: &Value) -> Option<String> {
         let mut document = TextDocument::new(1).unwrap();
         document.splice(0, 0, BASE, 0).unwrap();
@@ -197,7 +203,9 @@ mod tests {
             (&insert(7, "0"), &find),
             (&insert(4, "2"), &find),
             (&insert(7, ".50"), &find),
+            (&insert(4, "-"), &find),
             (&insert(7, "0"), &insert(7, "5")),
+            (&insert(7, ".50"), &insert(7, "5")),
             (&insert(7, "0"), &insert(7, " or more")),
             (&insert(7, "0"), &json!({ "do": "insert", "after": "100", "text": "5" })),
             (&replace(4, 1, ""), &replace(5, 2, "75")),
