@@ -106,7 +106,7 @@ error_codes! {
     NotASheet = "not_a_sheet", 409;
     /// The service does not keep version history, trash or images.
     NoHistory = "no_history", 409;
-    /// The edits cannot be reverted, because the rows were sorted afterwards.
+    /// The edits cannot be reverted, because later edits depend on rows or lines that were moved.
     Sorted = "sorted", 409;
     /// The document already has `limit` images and attachments.
     TooManyFiles { limit: usize } = "too_many_files", 409;

@@ -2,11 +2,11 @@
 //!
 //! The base is the snapshot that the value replaced, unless the value shows that it came from an older one.
 //! The changes that users have typed are examined from the newest to the oldest. If the value contains the
-//! words of a change, the script has read it. The search then ends, unless they are so few that the script may
-//! have written the same ones by chance. If the value has the text from before the
-//! change instead, the script may have missed it. The change is then kept, and reported as a conflict,
-//! because the script may also have meant to undo it. If nothing shows an older base, the value applies, but
-//! the typing that it replaces without a sign of having read it is reported.
+//! words of a change, the script has read it. The search then ends, unless they are so few that the script
+//! may have written the same ones by chance. If the value has the text from before the change instead, the
+//! script may have missed it. The change is then kept, and reported as a conflict, because the script may
+//! also have meant to undo it. If nothing shows an older base, the value applies, but the typing that it
+//! replaces without a sign of having read it is reported.
 //!
 //! Changes from earlier `SET` commands are included in every base, so when several scripts write, the last
 //! write wins, as in Redis.
@@ -144,7 +144,7 @@ impl BareWrite<'_> {
     }
 }
 
-/// What a value reveals about one change between two snapshots.
+/// The signs of whether a value's script has read one change between two snapshots.
 #[derive(Debug)]
 struct Evidence {
     reading: Reading,
@@ -160,7 +160,7 @@ struct Evidence {
     change_deletes_words: bool,
 }
 
-/// Whether a value shows that its script has read a change.
+/// The certainty that a script has read a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reading {
     NoSign,
@@ -170,9 +170,9 @@ enum Reading {
 }
 
 impl Evidence {
-    /// Examines the change from `older` to `newer`. `latest` is the overwritten snapshot. `neighbors` collects
-    /// the words that the value has next to typed ones, because later typing can separate a word from those
-    /// that it was typed between.
+    /// Examines the change from `older` to `newer`. `latest` is the overwritten snapshot. `neighbors`
+    /// collects the words that the value has next to typed ones, because later typing can separate a word
+    /// from those that it was typed between.
     fn find(
         [older, newer, latest]: [&Words<'_>; 3],
         written: &Words<'_>,
