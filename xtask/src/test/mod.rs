@@ -41,7 +41,7 @@ const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
     | binary(node) & test(/^interop::(replica_of_redis|from_redis|rdb_payloads)::/) \
     | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
     & test(/::(outage|control|disk|resp_only|health|http|lease|race|\
-    permissions|saving|two_services|yjs)::/)";
+    permissions|redis|redis_clients|saving|two_services|yjs)::|confined_to_one_document_on_redis/)";
 
 /// Runs a tier, the tests that match a filter, or one of the nightly suites. Installs what they need first.
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
