@@ -94,7 +94,9 @@ export function errorMessage(problem: Problem): string {
     case 'not_a_sheet':
       return tr('This document isn’t a spreadsheet.')
     case 'sorted':
-      return tr('These changes can’t be reverted because later edits depend on rows or lines that were moved. Restore a version instead.')
+      return tr(
+        'These changes can’t be reverted because later edits depend on rows or lines that were moved. Restore a version instead.',
+      )
     case 'too_many_files':
       return tr('A document can have up to {limit} images and attachments.', { limit })
     case 'full':
