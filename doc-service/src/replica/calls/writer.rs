@@ -164,7 +164,11 @@ impl ApiWriter {
         let id = self.id.clone();
         let state = revision::encoded_state(&service, &id, request.options.budget.clone(), base);
         if let Some(state) = self.while_following(state).await? {
-            return self.with_scratch(move |scratch| scratch.learn_base(base, &state)).await;
+            self.with_scratch(move |scratch| scratch.learn_base(base, &state)).await?;
+            if missing(self).is_none() {
+                return Ok(());
+            }
+            tracing::warn!(document = %id, "failed to follow the edits since a base revision in the log");
         }
 
         // A read can return a state that was never a prefix of the log.

@@ -83,7 +83,44 @@ fn align_texts(old: &str, new: &str) -> Alignment {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use rustidocs_document::{DocumentKind, TextDocument};
+
     use super::*;
+
+    proptest! {
+        #[test]
+        fn every_earlier_state_can_be_followed_to_the_current_one(
+            edits in prop::collection::vec((0..3_usize, 0..30_usize, 0..6_usize, "[a ]{0,6}", any::<bool>()), 1..12),
+        ) {
+            let mut users = [1, 2, 3].map(|client| TextDocument::new(client).unwrap());
+            let empty = users[0].document().snapshot().unwrap();
+            let mut scratch = Scratch::load(DocumentKind::Text.into(), &empty).unwrap();
+            let mut states = Vec::new();
+            for (user, at, deleted, typed, is_synced) in edits {
+                let state = scratch.document().snapshot().unwrap();
+                let user = &mut users[user];
+                if is_synced {
+                    user.apply(&[&state]);
+                }
+                states.push((scratch.revision().unwrap(), state));
+
+                let length = user.visible().len();
+                let at = at.min(length);
+                if let Some(update) = user.splice(at, deleted.min(length - at), &typed, 0).unwrap() {
+                    scratch.receive(&update).unwrap();
+                }
+            }
+
+            let now = scratch.revision().unwrap();
+            let current = scratch.document().snapshot().unwrap();
+            for (base, state) in states {
+                let mut reloaded = Scratch::load(DocumentKind::Text.into(), &current).unwrap();
+                reloaded.learn_base(base, &state).unwrap();
+                prop_assert!(reloaded.text().unwrap().changes.connects(base, now));
+            }
+        }
+    }
 
     #[test]
     fn offsets_follow_the_words_of_a_text_that_was_read() {
