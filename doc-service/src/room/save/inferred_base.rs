@@ -78,16 +78,12 @@ impl BareWrite<'_> {
         let written = self.text.to_lowercase();
         let written = Words::new(&written);
 
-        let latest = overwritten.to_lowercase();
-        let latest = Words::new(&latest);
-
         let mut weave = Weave::from_text(overwritten);
         let mut newer = overwritten.to_lowercase();
         let mut bases = OlderBases::default();
         let mut missed_recent = false;
         let mut replaces_typing = false;
-        let mut may_have_read_later = false;
-        let mut neighbors = HashSet::new();
+        let mut read_words = 0;
         let mut compared = 0;
         for change in self.snapshots.changes.iter().filter(|change| !change.hunks.is_empty()) {
             let age = Duration::from_millis(self.now_ms.saturating_sub(change.at_ms));
@@ -95,30 +91,30 @@ impl BareWrite<'_> {
             if least_distance == 0 || age > changes::KEPT || compared > COMPARED_BYTES_MAX {
                 break;
             }
-            if !weave.undo(change) {
-                break;
-            }
+            let Some(undone) = weave.before(change, change.is_set) else { break };
+            let later_weave = std::mem::replace(&mut weave, undone);
             if change.is_set {
                 continue;
             }
 
             let candidate = String::from_utf8_lossy(&Vec::from_iter(weave.seen())).into_owned();
             let older = candidate.to_lowercase();
-            let evidence =
-                Evidence::find([&Words::new(&older), &Words::new(&newer), &latest], &written, &mut neighbors);
-            newer = older;
-            if evidence.reading == Reading::Certain {
-                break;
-            }
-            may_have_read_later |= evidence.reading == Reading::Likely;
-            if evidence.reading == Reading::Likely {
+            let evidence = Evidence::find(&Words::new(&older), &Words::new(&newer), &written);
+            if evidence.read_words > 0 {
+                read_words += evidence.read_words;
+                // Every older base includes this change, or the script would seem to have made it.
+                match later_weave.before(change, true) {
+                    Some(kept) if read_words < CONVINCING_WORDS => weave = kept,
+                    _ => break,
+                }
                 continue;
             }
+            newer = older;
 
             let similarity = sketch.compare(candidate.bytes());
-            let is_closer = similarity.distance() < least_distance && !may_have_read_later;
+            let is_closer = similarity.distance() < least_distance && read_words == 0;
             let looks_older = is_closer || evidence.lacks_typed_words || evidence.has_older_order;
-            let was_missed = if age <= RECENT && !may_have_read_later {
+            let was_missed = if age <= RECENT && read_words == 0 {
                 let is_related = similarity.shared * 4 > similarity.base || evidence.keeps_older_words;
                 (self.is_edited || is_related) && looks_older
             } else {
@@ -147,7 +143,8 @@ impl BareWrite<'_> {
 /// The signs of whether a value's script has read one change between two snapshots.
 #[derive(Debug)]
 struct Evidence {
-    reading: Reading,
+    /// The number of typed words in the value, or 0 if they are too few to show that the change was read.
+    read_words: usize,
     /// The change moved or deleted lines, and the value has them as they were.
     has_older_order: bool,
     /// The change added words, and the value has none of them.
@@ -160,53 +157,26 @@ struct Evidence {
     change_deletes_words: bool,
 }
 
-/// The certainty that a script has read a change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Reading {
-    NoSign,
-    /// The value contains at least half of a few typed words.
-    Likely,
-    Certain,
-}
-
 impl Evidence {
-    /// Examines the change from `older` to `newer`. `latest` is the overwritten snapshot. `neighbors`
-    /// collects the words that the value has next to typed ones, because later typing can separate a word
-    /// from those that it was typed between.
-    fn find(
-        [older, newer, latest]: [&Words<'_>; 3],
-        written: &Words<'_>,
-        neighbors: &mut HashSet<String>,
-    ) -> Evidence {
+    fn find(older: &Words<'_>, newer: &Words<'_>, written: &Words<'_>) -> Evidence {
         // A typed word only counts next to one of its neighbors, because any text may contain a common word.
         // Its line must also be there: `Cleo open` is no sign of having read `Ben open`.
         let is_copied = |pair: &&[&str]| newer.count(pair).min(written.count(pair)) > older.count(pair);
         let is_in_value = |line: &&[&str]| label(line).is_none_or(|label| written.count(&[label]) > 0);
-        let lines = || newer.lines().filter(is_in_value);
-        let pairs = lines().flat_map(|line| line.windows(2));
-        neighbors.extend(pairs.filter(is_copied).flatten().map(|word| (*word).to_owned()));
-        let copied: HashSet<&str> =
-            lines().flatten().copied().filter(|word| neighbors.contains(*word)).collect();
-
-        // Words that users have since changed again cannot be expected in the value.
-        let was_typed = |word: &&[&str]| {
-            newer.count(word) > older.count(word)
-                && (latest.count(word) > older.count(word) || copied.contains(word[0]))
-        };
-        let typed = Vec::from_iter(newer.distinct().filter(was_typed));
+        let pairs = newer.lines().filter(is_in_value).flat_map(|line| line.windows(2));
+        let copied: HashSet<&str> = pairs.filter(is_copied).flatten().copied().collect();
+        let typed = Vec::from_iter(newer.distinct().filter(|word| newer.count(word) > older.count(word)));
         let novel = Vec::from_iter(typed.iter().copied().filter(|word| older.count(word) == 0));
         let count_copied = |words: &[&[&str]]| words.iter().filter(|word| copied.contains(word[0])).count();
-        let reading = match count_copied(&novel) {
-            CONVINCING_WORDS.. => Reading::Certain,
-            0 if novel.is_empty() && 2 * count_copied(&typed) > typed.len() => Reading::Likely,
-            found if found > 0 && 2 * found >= novel.len() => Reading::Likely,
-            _ => Reading::NoSign,
+        let read_words = match count_copied(&novel) {
+            0 => usize::from(novel.is_empty() && 2 * count_copied(&typed) > typed.len()),
+            found if found >= CONVINCING_WORDS || 2 * found >= novel.len() => found,
+            _ => 0,
         };
 
         let is_in_value = |pair| written.line_order.contains(pair);
-        let mut broken_up = older.line_order.difference(&newer.line_order);
         let has_older_order = typed.is_empty()
-            && broken_up.any(|pair| is_in_value(pair) && !latest.line_order.contains(pair))
+            && older.line_order.difference(&newer.line_order).any(is_in_value)
             && !newer.line_order.difference(&older.line_order).all(is_in_value);
 
         let has_older_neighbors =
@@ -226,7 +196,7 @@ impl Evidence {
         };
         Evidence {
             change_deletes_words: older.distinct().any(is_deleted),
-            reading,
+            read_words,
             has_older_order,
             lacks_typed_words: !typed.is_empty() && count_copied(&typed) == 0,
             replaces_typed_words: !typed.is_empty()
@@ -315,7 +285,7 @@ struct Byte {
     value: u8,
     /// True if the byte is in the earlier snapshot.
     is_earlier: bool,
-    /// True if the byte is in the earlier snapshot after applying all later `SET` changes.
+    /// True if the byte is in the earlier snapshot after applying the later changes that the script has seen.
     is_seen: bool,
 }
 
@@ -329,9 +299,9 @@ impl Weave {
         self.0.iter().filter(|byte| byte.is_seen).map(|byte| byte.value)
     }
 
-    /// Reverts one change. Returns false if the change cannot be applied, in which case the [`Weave`] can no
-    /// longer be used.
-    fn undo(&mut self, change: &SnapshotDiff) -> bool {
+    /// Returns the weave with the snapshot from before a change, or `None` if the change does not fit. If
+    /// `was_seen` is true, the text that the script has seen still includes the change.
+    fn before(&self, change: &SnapshotDiff, was_seen: bool) -> Option<Weave> {
         let mut woven = Vec::with_capacity(self.0.len());
         let mut hunks = change.hunks.iter().peekable();
         let mut at = 0;
@@ -341,23 +311,22 @@ impl Weave {
             if byte.is_none_or(|byte| byte.is_earlier) {
                 let begins_letter = byte.is_none_or(|byte| byte.value & 0xC0 != 0x80);
                 while let Some(hunk) = hunks.next_if(|hunk| hunk.at == at && begins_letter) {
-                    let deleted = Byte { value: 0, is_earlier: true, is_seen: !change.is_set };
+                    let deleted = Byte { value: 0, is_earlier: true, is_seen: !was_seen };
                     woven.extend(hunk.deleted.bytes().map(|value| Byte { value, ..deleted }));
                     inserted_until = at.saturating_add(hunk.inserted);
                 }
                 if at == inserted_until && !begins_letter {
-                    return false;
+                    return None;
                 }
                 if let Some(byte) = byte.as_mut().filter(|_| at < inserted_until) {
                     byte.is_earlier = false;
-                    byte.is_seen &= change.is_set;
+                    byte.is_seen &= was_seen;
                 }
                 at += usize::from(byte.is_some());
             }
             woven.extend(byte);
         }
-        self.0 = woven;
-        at == change.bytes && hunks.next().is_none()
+        (at == change.bytes && hunks.next().is_none()).then_some(Weave(woven))
     }
 }
 

@@ -228,6 +228,13 @@ fn script_that_has_read_the_latest_words_can_change_earlier_ones() {
 }
 
 #[test]
+fn words_that_a_script_has_read_are_not_repeated_if_it_lacks_an_earlier_line() {
+    let snapshots = ["Tea\n", "Buy jam\nTea\n", "Buy jam\nTea\nBen open\n", "Buy jam\nTea\nBen paid\n"];
+    let mut story = Scenario::from_snapshots(&snapshots);
+    assert_eq!(story.set("Tea\nBen paid today\n"), "Buy jam\nTea\nBen paid today\n");
+}
+
+#[test]
 fn slow_script_does_not_undo_a_move() {
     let table = |rows: [&str; 4]| rows.map(|row| format!("| {row} |\n")).concat();
     let before = table(["Ana | open", "Ben | open", "Cleo | open", "Dora | open"]);
