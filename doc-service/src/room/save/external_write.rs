@@ -232,7 +232,7 @@ async fn prepare(context: &Context, meta: &Meta, stored: &StoredKeys) -> Result<
                     DocumentKind::Text => SnapshotSource::Edits(snapshot_edits),
                     DocumentKind::Sheet => SnapshotSource::Sheet,
                 };
-                ingestion.commands.extend(snapshot::write(id, &text, revision, &source));
+                ingestion.commands.extend(snapshot::write(id, &text, Some(revision), &source));
             }
             Ok(ingestion)
         }
@@ -264,7 +264,7 @@ fn acceptance(id: &DocumentId, merged: MergedValue, unlogged: Vec<Bytes>, positi
     tracing::info!(document = %id, edits = merged.edits.len(), "merging an external write");
     let updates = [&unlogged[..], &merged.edits].concat();
     let source = SnapshotSource::Edits(SnapshotEdits::through(position).with_logged(&updates));
-    let mut commands = snapshot::write(id, &merged.text, merged.revisions.after, &source);
+    let mut commands = snapshot::write(id, &merged.text, Some(merged.revisions.after), &source);
     commands.extend(merged.changes.iter().flat_map(|change| change.commands(id)));
     commands.push(mark_snapshot_pending(id));
 

@@ -21,7 +21,9 @@ pub struct InitialContent {
     state: Bytes,
     /// The readable snapshot, or `None` if formula evaluation timed out.
     readable: Option<String>,
-    revision: u64,
+    /// `None` for a spreadsheet, which cannot be edited with `SET`. Loading one into the merge engine just
+    /// for its revision would double the memory that an import needs.
+    revision: Option<u64>,
 }
 
 impl InitialContent {
@@ -40,9 +42,16 @@ impl InitialContent {
             return Err(CatalogError::TooBig(weight));
         }
 
-        let document = Document::load(kind, READ_ONLY_CLIENT, &state).map_err(CatalogError::corrupt)?;
-        let revision = document.revision().map_err(CatalogError::corrupt)?;
-        let readable = match export::readable_snapshot(&document) {
+        let (readable, revision) = match kind {
+            DocumentKind::Text => {
+                let document =
+                    Document::load(kind, READ_ONLY_CLIENT, &state).map_err(CatalogError::corrupt)?;
+                let revision = document.revision().map_err(CatalogError::corrupt)?;
+                (export::readable_snapshot(&document), Some(revision))
+            }
+            DocumentKind::Sheet => (export::readable_snapshot_from_state(kind, &state), None),
+        };
+        let readable = match readable {
             Err(ExportError::NotComputed) => None,
             readable => Some(readable?),
         };

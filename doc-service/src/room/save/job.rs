@@ -398,7 +398,7 @@ impl SaveJob {
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
         // A word diff takes about as long as loading a document of this size.
         let writing = memory::run_or_offload(bytes * 8, move || {
-            let mut commands = snapshot::write(&id, &readable, revision, &source);
+            let mut commands = snapshot::write(&id, &readable, Some(revision), &source);
             match (kind, old.as_str()) {
                 (DocumentKind::Text, Some(old)) => {
                     let diff = SnapshotDiff::from_typing(old, &readable, now_ms());

@@ -248,8 +248,13 @@ pub(super) fn parse_revision(text: &[u8]) -> Option<u64> {
     u64::from_str_radix(text, 16).ok()
 }
 
-/// Builds the commands that write a snapshot of the document at a revision.
-pub fn write(id: &DocumentId, readable: &str, revision: u64, source: &SnapshotSource) -> Vec<Command> {
+/// Builds the commands that write a snapshot of the document at a revision, if that is known.
+pub fn write(
+    id: &DocumentId,
+    readable: &str,
+    revision: Option<u64>,
+    source: &SnapshotSource,
+) -> Vec<Command> {
     let mut commands = vec![
         Command::new("SET").key(id.snapshot_key()).arg(readable),
         Command::new("DEL").key(id.base_key()),
@@ -259,7 +264,7 @@ pub fn write(id: &DocumentId, readable: &str, revision: u64, source: &SnapshotSo
         .arg(DIGEST_FIELD)
         .arg(digest(readable.as_bytes()))
         .arg(REVISION_FIELD)
-        .arg(format_revision(revision))
+        .arg(revision.map(format_revision).unwrap_or_default())
         .arg(LENGTH_FIELD)
         .arg(readable.len().to_string());
 

@@ -202,7 +202,7 @@ async fn save_completes_an_external_write_that_was_committed_but_not_published()
     let mut document = TextDocument::load(7, &content.state.unwrap().update).unwrap();
     let updates = Vec::from_iter(document.splice(6, 1, "2", 0).unwrap().into_iter().map(Bytes::from));
     let source = SnapshotSource::Edits(keys.snapshot_edits().with_logged(&updates));
-    let mut commands = write(&notes(), "count 2", document.document().revision().unwrap(), &source);
+    let mut commands = write(&notes(), "count 2", document.document().revision().ok(), &source);
     commands.push(mark_snapshot_pending(&notes()));
     let edits = updates.into_iter().map(|update| Edit { update, source: Bytes::new() }).collect();
     let mut turn = WriteTurn::acquire(&store.client, &notes()).await.unwrap();
