@@ -64,6 +64,7 @@ impl Actor {
         }
 
         let metrics = context.metrics.clone();
+        let entries = weighed.content.entries.clone();
         let mut room = match weighed.complete_state(kind) {
             Some(state) => Room::from_stored(kind, state, weighed.known.clone(), size, metrics, now),
             None => {
@@ -71,6 +72,11 @@ impl Actor {
             }
         };
         room.has_irregular_log = has_log;
+        if room.document.pending_updates().next().is_some() {
+            for entry in &entries {
+                room.record_pending(&entry.update, &entry.author);
+            }
+        }
         tracing::info!(weight, %position, "opened a document");
         let now = Instant::now();
         Ok(Actor {

@@ -13,6 +13,7 @@ use super::{Effects, Publication, Room};
 use crate::room::held::{HeldEdit, HoldOutcome, Sender};
 use crate::room::participants::{ClockGap, ParticipantId};
 use crate::room::request::ValidatedEdit;
+use crate::room::writes::EditSource;
 use crate::runtime::outbox::CloseReason;
 
 /// Total size of the held edits that are tried in one step, in bytes. The others follow in later steps, so
@@ -127,13 +128,24 @@ impl Room {
         Ok(())
     }
 
+    /// Records the source of an update from the cluster that has missing dependencies.
+    ///
+    /// An API write only waits for an edit that a failover has lost, and that is about to be published again.
+    /// Applying a part of it in the meantime would delete a word without inserting its replacement.
+    pub fn record_pending(&mut self, update: &[u8], source: &[u8]) {
+        if EditSource::decode(source).revisions.is_some() {
+            self.pending_writes.insert(Bytes::copy_from_slice(update));
+        }
+    }
+
     /// Publishes what can be applied of the log's pending entries, which a Redis client may have written. The
     /// entries themselves stay in the log until all their dependencies have arrived.
     fn publish_ready_parts_of_log(&mut self, now: Instant, out: &mut Effects) {
+        let mut pending: Vec<Bytes> = self.document.pending_updates().map(Bytes::copy_from_slice).collect();
+        self.pending_writes = pending.extract_if(.., |update| self.pending_writes.contains(update)).collect();
         if self.document.kind() == DocumentKind::Sheet {
             return;
         }
-        let pending: Vec<Bytes> = self.document.pending_updates().map(Bytes::copy_from_slice).collect();
         for update in pending {
             match self.apply_ready(&update, false) {
                 Ok(PartialApply { delta: Some(delta), .. }) => {

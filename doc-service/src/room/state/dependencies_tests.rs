@@ -234,6 +234,23 @@ fn ready_part_of_a_pending_log_entry_is_published_once() {
     assert_eq!(fixture.text(), "one two late early");
 }
 
+#[test]
+fn pending_api_write_is_not_applied_in_part() {
+    for (source, expected) in [(r#"{"revisions":{"before":1,"after":2}}"#, "old "), ("", "ld ")] {
+        let mut fixture = Fixture::new(false);
+        let doc = Doc::with_client_id(1);
+        fixture.receive(&type_text(&doc, "old "));
+        let lost = type_text(&doc, "lost ");
+        let mut entries = log(&[merged(&[&delete_first(&doc), &type_text(&doc, "new")]).update]);
+        entries[0].author = source.into();
+
+        fixture.step(|room, _, out| room.read(&entries, out));
+        assert_eq!(fixture.text(), expected);
+        fixture.receive(&lost);
+        assert_eq!(fixture.text(), "ld lost new");
+    }
+}
+
 #[tokio::test]
 async fn pending_update_of_a_reader_is_not_an_edit() {
     let mut fixture = Fixture::new(true);

@@ -82,7 +82,11 @@ impl Room {
                 self.record_applied(&delta);
                 true
             }
-            Ok((outcome, None)) => outcome == ApplyOutcome::Waits,
+            Ok((ApplyOutcome::Waits, None)) => {
+                self.record_pending(update, author);
+                true
+            }
+            Ok((_, None)) => false,
             Err(UpdateValidationError::NoRoom) => {
                 self.overflowed = true;
                 false

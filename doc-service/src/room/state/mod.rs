@@ -109,6 +109,8 @@ pub struct Room {
     is_releasing: bool,
     /// True if a save has read the log since held edits were last released.
     has_read_log: bool,
+    /// The document's pending updates that come from API writes, which are never applied in part.
+    pending_writes: BTreeSet<Bytes>,
     /// The document's state vector before the last reload, which may have lost edits.
     before_reload: StateVector,
 }
@@ -143,6 +145,7 @@ impl Room {
             held: HeldEdits::default(),
             is_releasing: false,
             has_read_log: false,
+            pending_writes: BTreeSet::new(),
             before_reload: StateVector::new(),
         }
     }
@@ -476,6 +479,7 @@ impl Room {
             (ApplyOutcome::Waits, _) => {
                 // The update may be rejected or changed once its dependencies arrive.
                 self.has_irregular_log = true;
+                self.record_pending(update, split_author(payload).1);
                 out.read_log = true;
                 (payload.slice_ref(update), Relay::Nothing)
             }
