@@ -140,7 +140,7 @@ impl<'c> KeyContext<'c> {
             let slot = self.slot_of(key);
             let partition = self.partitions.partition(slot.partition());
             let hash = partition.hash(key);
-            partition.table(slot).prefetch_line(hash);
+            partition.table(slot).prefetch_bucket(hash);
             *fetched = Some((slot, hash));
         }
         for (slot, hash) in hashes.into_iter().flatten() {

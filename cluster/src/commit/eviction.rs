@@ -25,7 +25,7 @@ use crate::node::Node;
 use crate::node::stats::Counter;
 
 /// Bytes per entry in a slot table, including the amortized cost of unused capacity.
-pub const TABLE_ENTRY_BYTES: usize = 26;
+pub const TABLE_ENTRY_BYTES: usize = 24;
 
 /// Maximum number of evictions per request batch. High enough to free more memory than a batch allocates, but
 /// low enough to bound latency.

@@ -1,62 +1,115 @@
-//! A hash table whose buckets are cache lines.
+//! A hash table whose buckets are pairs of cache lines.
 //!
-//! With a million keys, every lookup misses the CPU cache, so its cost depends on the number of misses. Each
-//! cache line stores three entries and two bytes of each entry's hash. A lookup therefore reads one cache
-//! line, and reads the entry only if the hash matches. By comparison, hashbrown stores hashes separately and
-//! reads an extra cache line. See docs/internals/benchmarks.md for GET results with a million keys at
-//! pipeline depth 64.
+//! With a million keys, every lookup misses the CPU cache, so its cost depends on the number of consecutive
+//! misses. Each bucket stores seven entries and a tag of two bytes from each entry's hash. A lookup loads both
+//! cache lines at once, and reads an entry only if its tag matches.
 //!
-//! If an entry's cache line is full, the entry overflows into the next one. Each cache line counts its
-//! overflowed entries in `passed`, so lookups can stop early and removal needs no tombstones.
+//! The tag also selects the bucket. The table can therefore be resized without reading any key, which is
+//! cheap enough to do in small steps, so little memory is unused. The price is that tags match by accident
+//! more often as the table grows. It is meant for a few thousand entries at most.
+//!
+//! If an entry's bucket is full, the entry overflows into the next one. Each bucket has a small Bloom filter of
+//! the entries that overflowed, so most lookups of missing keys stop early. Removal moves overflowed entries
+//! back, so a table does not get slower as its keys are replaced.
 
 use prefetch_index::prefetch_index;
 
 use super::entry::KeyEntry;
+use super::value::heap::allocation_size;
 
-/// Number of entries per cache line.
-const LANES: usize = 3;
+/// Number of entries per bucket.
+const LANES: usize = 7;
 
-/// Maximum load factor, in sixths. At this load, most keys stay in the bucket they hash to.
-const FULL_SIXTHS: usize = 5;
+/// Number of positions reserved for each bucket. A power of two makes positions cheap to decode.
+const POSITIONS_PER_BUCKET: usize = LANES.next_power_of_two();
 
-/// A single 64-byte cache line.
-#[repr(align(64))]
-struct Line {
-    /// A nonzero tag taken from the top bits of each entry's hash, or zero for a vacant entry.
+/// Maximum average number of entries per bucket. At this load, most keys stay in the bucket they hash to.
+const LOAD_MAX: usize = 6;
+const _: () = assert!(LOAD_MAX < LANES, "searches must reach a bucket that is not full");
+
+/// The tag of a vacant lane.
+const VACANT: u16 = 0;
+
+/// Two adjacent cache lines.
+#[repr(C, align(128))]
+struct Bucket {
+    /// The tag of each entry, or [`VACANT`].
     tags: [u16; LANES],
-    /// Number of entries that overflowed from this line to the next.
-    passed: u32,
-    /// The entries. An entry is vacant if its tag is zero.
+    /// The [`filter_bit`] of every entry that overflowed from this bucket to the next. Bits of removed entries
+    /// may remain. Always zero unless the bucket is full.
+    overflowed: u16,
     entries: [KeyEntry; LANES],
+}
+
+impl Bucket {
+    fn new() -> Bucket {
+        Bucket { tags: [VACANT; LANES], overflowed: 0, entries: std::array::from_fn(|_| KeyEntry::vacant()) }
+    }
+
+    /// Returns the lanes that have this tag. All tags are compared first, which avoids mispredicted branches.
+    #[inline]
+    fn lanes_with(&self, tag: u16) -> impl Iterator<Item = usize> + use<> {
+        let mut matches = 0_u32;
+        for lane in 0..LANES {
+            matches |= u32::from(self.tags[lane] == tag) << lane;
+        }
+        std::iter::from_fn(move || {
+            if matches == 0 {
+                return None;
+            }
+            let lane = matches.trailing_zeros() as usize;
+            matches &= matches - 1;
+            Some(lane)
+        })
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
+        self.tags.iter().zip(&self.entries).filter(|(tag, _)| **tag != VACANT).map(|(_, entry)| entry)
+    }
+
+    /// Vacates a lane, and returns its tag and entry.
+    fn take(&mut self, lane: usize) -> (u16, KeyEntry) {
+        let tag = std::mem::replace(&mut self.tags[lane], VACANT);
+        (tag, std::mem::replace(&mut self.entries[lane], KeyEntry::vacant()))
+    }
+
+    /// Returns the entries with their tags.
+    fn into_entries(self) -> impl Iterator<Item = (u16, KeyEntry)> {
+        self.tags.into_iter().zip(self.entries).filter(|(tag, _)| *tag != VACANT)
+    }
+
+    #[inline]
+    fn prefetch(&self) {
+        prefetch_index(&self.entries, 0);
+        prefetch_index(&self.entries, LANES - 1);
+    }
 }
 
 /// A hash table of entries.
 #[derive(Default)]
 pub struct CacheLineTable {
-    /// The buckets. The bucket count is always zero or a power of two.
-    lines: Box<[Line]>,
+    buckets: Box<[Bucket]>,
     len: usize,
 }
 
 #[inline]
 fn tag(hash: u64) -> u16 {
-    ((hash >> 48) as u16).max(1)
+    (hash as u16).max(VACANT + 1)
+}
+
+#[inline]
+fn filter_bit(tag: u16) -> u16 {
+    1 << (u32::from(tag) % u16::BITS)
 }
 
 impl CacheLineTable {
-    /// Creates a table with the given capacity.
+    /// Creates a table with at least the given capacity. It uses all the memory that the allocator reserves.
     pub fn with_capacity(entries: usize) -> CacheLineTable {
-        let count = match entries {
-            0 => 0,
-            _ => (entries * 6).div_ceil(FULL_SIXTHS * LANES).next_power_of_two(),
-        };
-        CacheLineTable::with_lines(count)
-    }
-
-    fn with_lines(count: usize) -> CacheLineTable {
-        let empty =
-            |_| Line { tags: [0; LANES], passed: 0, entries: std::array::from_fn(|_| KeyEntry::vacant()) };
-        CacheLineTable { lines: (0..count).map(empty).collect(), len: 0 }
+        let needed = entries.div_ceil(LOAD_MAX);
+        // Growing by one bucket at a time would leave many partly used pages in the allocator.
+        let needed = if needed > 1 { needed.next_multiple_of(2) } else { needed };
+        let count = allocation_size(needed * size_of::<Bucket>()) / size_of::<Bucket>();
+        CacheLineTable { buckets: (0..count).map(|_| Bucket::new()).collect(), len: 0 }
     }
 
     /// Returns the number of entries.
@@ -70,154 +123,187 @@ impl CacheLineTable {
         self.len == 0
     }
 
-    /// Returns the total number of entry positions in the table, whether occupied or vacant.
-    pub fn position_count(&self) -> usize {
-        self.lines.len() * LANES
-    }
-
-    /// Returns the positions of entries whose tag matches this hash. May include false positives.
-    #[inline]
-    pub fn matching(&self, hash: u64) -> impl Iterator<Item = usize> {
-        let (tag, mask) = (tag(hash), self.lines.len().wrapping_sub(1));
-        let mut next = (!self.lines.is_empty()).then_some(hash as usize & mask);
-        // Visit each line at most once, so that a bad count cannot cause an infinite loop.
-        let mut left = self.lines.len();
-        std::iter::from_fn(move || {
-            let at = next?;
-            let line = &self.lines[at];
-            left -= 1;
-            next = (line.passed > 0 && left > 0).then_some((at + 1) & mask);
-            Some((at, line))
-        })
-        .flat_map(move |(at, line)| {
-            (0..LANES).filter(move |&lane| line.tags[lane] == tag).map(move |lane| at * LANES + lane)
-        })
-    }
-
     /// Returns the position of the entry that has this hash and satisfies the predicate `is_it`.
     #[inline]
     pub fn find(&self, hash: u64, mut is_it: impl FnMut(&KeyEntry) -> bool) -> Option<usize> {
-        if self.lines.is_empty() {
-            return None;
-        }
-        let (tag, mask) = (tag(hash), self.lines.len() - 1);
-        let mut at = hash as usize & mask;
-        for _ in 0..self.lines.len() {
-            let line = &self.lines[at];
-            for lane in 0..LANES {
-                if line.tags[lane] == tag && is_it(&line.entries[lane]) {
-                    return Some(at * LANES + lane);
+        let tag = tag(hash);
+        let mut at = self.home(tag);
+        loop {
+            let bucket = self.buckets.get(at)?;
+            bucket.prefetch();
+            for lane in bucket.lanes_with(tag) {
+                if is_it(&bucket.entries[lane]) {
+                    return Some(at * POSITIONS_PER_BUCKET + lane);
                 }
             }
-            if line.passed == 0 {
+            if bucket.overflowed & filter_bit(tag) == 0 {
                 return None;
             }
-            at = (at + 1) & mask;
+            at = self.next(at);
         }
-        None
     }
 
-    /// Prefetches the cache line for an entry with this hash.
+    /// Like [`CacheLineTable::find`], but returns the positions of all such entries.
+    pub fn find_all(&self, hash: u64, is_it: impl Fn(&KeyEntry) -> bool) -> impl Iterator<Item = usize> {
+        let tag = tag(hash);
+        let first = (!self.buckets.is_empty()).then(|| self.home(tag));
+        let next =
+            move |&at: &usize| (self.buckets[at].overflowed & filter_bit(tag) != 0).then(|| self.next(at));
+        std::iter::successors(first, next)
+            .flat_map(move |at| {
+                self.buckets[at].lanes_with(tag).map(move |lane| at * POSITIONS_PER_BUCKET + lane)
+            })
+            .filter(move |&position| self.get(position).is_some_and(&is_it))
+    }
+
+    /// Prefetches the bucket for an entry with this hash.
     #[inline]
-    pub fn prefetch_line(&self, hash: u64) {
-        if !self.lines.is_empty() {
-            prefetch_index(&self.lines, hash as usize & (self.lines.len() - 1));
+    pub fn prefetch_bucket(&self, hash: u64) {
+        let home = self.home(tag(hash));
+        if let Some(bucket) = self.buckets.get(home) {
+            bucket.prefetch();
+            // In a table this full, lookups often continue in the next bucket.
+            prefetch_index(&self.buckets, self.next(home));
         }
     }
 
     /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
     #[inline]
     pub fn prefetch_entry(&self, hash: u64) -> bool {
-        let entry = self.find(hash, |_| true).and_then(|position| self.get(position));
-        matches!(entry.inspect(|entry| entry.prefetch()), Some(KeyEntry::Object(_)))
+        let mut may_be_cold = false;
+        self.find(hash, |entry| {
+            entry.prefetch();
+            may_be_cold = entry.as_object().is_some();
+            true
+        });
+        may_be_cold
     }
 
     /// Returns the entry at a position.
     #[inline]
     pub fn get(&self, position: usize) -> Option<&KeyEntry> {
-        let (line, lane) = (self.lines.get(position / LANES)?, position % LANES);
-        (line.tags[lane] != 0).then_some(&line.entries[lane])
+        let bucket = self.buckets.get(position / POSITIONS_PER_BUCKET)?;
+        let lane = position % POSITIONS_PER_BUCKET;
+        (*bucket.tags.get(lane)? != VACANT).then(|| &bucket.entries[lane])
     }
 
     /// Mutably borrows the entry at a position. Its key must not change.
     #[inline]
     pub fn get_mut(&mut self, position: usize) -> Option<&mut KeyEntry> {
-        let (line, lane) = (self.lines.get_mut(position / LANES)?, position % LANES);
-        (line.tags[lane] != 0).then_some(&mut line.entries[lane])
+        let bucket = self.buckets.get_mut(position / POSITIONS_PER_BUCKET)?;
+        let lane = position % POSITIONS_PER_BUCKET;
+        (*bucket.tags.get(lane)? != VACANT).then(|| &mut bucket.entries[lane])
     }
 
-    /// Inserts an entry whose key is not yet in the table. `hash_of` computes an entry's hash.
-    pub fn insert(&mut self, hash: u64, entry: KeyEntry, hash_of: impl Fn(&KeyEntry) -> u64) {
-        if (self.len + 1) * 6 > self.position_count() * FULL_SIXTHS {
-            self.grow(&hash_of);
-        }
-        self.put(hash, entry);
+    /// Returns a random entry, or `None` if the table is empty.
+    pub fn sample(&self, random: u32) -> Option<&KeyEntry> {
+        let (before, after) = self.buckets.split_at(self.home(random as u16));
+        let bucket = after.iter().chain(before).find(|bucket| bucket.iter().next().is_some())?;
+        bucket.iter().nth((random >> u16::BITS) as usize % bucket.iter().count())
     }
 
-    /// Removes the entry at the given position. `hash_of` computes an entry's hash.
-    pub fn remove(&mut self, position: usize, hash_of: impl Fn(&KeyEntry) -> u64) -> Option<KeyEntry> {
-        let hash = hash_of(self.get(position)?);
-        let (stands, mask) = (position / LANES, self.lines.len() - 1);
-        let mut at = hash as usize & mask;
-        while at != stands {
-            self.lines[at].passed -= 1;
-            at = (at + 1) & mask;
+    /// Inserts an entry whose key is not yet in the table.
+    pub fn insert(&mut self, hash: u64, entry: KeyEntry) {
+        if self.len == self.buckets.len() * LOAD_MAX {
+            self.grow();
         }
-        let line = &mut self.lines[stands];
-        line.tags[position % LANES] = 0;
+        self.put(tag(hash), entry);
+        self.len += 1;
+    }
+
+    /// Removes the entry at the given position. Other entries may move.
+    pub fn remove(&mut self, position: usize) -> Option<KeyEntry> {
+        self.get(position)?;
+        let mut at = position / POSITIONS_PER_BUCKET;
+        let (_, removed) = self.buckets[at].take(position % POSITIONS_PER_BUCKET);
         self.len -= 1;
-        Some(std::mem::replace(&mut line.entries[position % LANES], KeyEntry::vacant()))
+
+        while let Some((from, lane)) = self.find_overflowed(at) {
+            let (tag, entry) = self.buckets[from].take(lane);
+            self.put(tag, entry);
+            at = from;
+        }
+        self.buckets[at].overflowed = 0;
+        Some(removed)
     }
 
     /// Returns all entries, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
-        (0..self.position_count()).filter_map(|position| self.get(position))
+        self.buckets.iter().flat_map(Bucket::iter)
     }
 
     /// Removes all entries and returns them.
     pub fn drain(&mut self) -> impl Iterator<Item = KeyEntry> + use<> {
-        self.len = 0;
-        std::mem::take(&mut self.lines).into_iter().flat_map(|line| {
-            line.tags.into_iter().zip(line.entries).filter(|(tag, _)| *tag != 0).map(|(_, entry)| entry)
-        })
+        std::mem::take(self).buckets.into_iter().flat_map(Bucket::into_entries).map(|(_, entry)| entry)
     }
 
     /// Returns the total size of the buckets in bytes.
     pub fn memory(&self) -> usize {
-        self.lines.len() * size_of::<Line>()
+        size_of_val(&*self.buckets)
     }
 
-    fn grow(&mut self, hash_of: &impl Fn(&KeyEntry) -> u64) {
-        // Rehashing reads every key. Prefetching them together costs one memory stall instead of many.
-        self.iter().for_each(KeyEntry::prefetch);
-        let mut larger = CacheLineTable::with_lines((self.lines.len() * 2).max(1));
-        for entry in self.drain() {
-            larger.put(hash_of(&entry), entry);
+    /// Returns the index of the bucket in which the search for a tag starts.
+    #[inline]
+    fn home(&self, tag: u16) -> usize {
+        (usize::from(tag) * self.buckets.len()) >> u16::BITS
+    }
+
+    /// Returns the index of the bucket that this one overflows into.
+    #[inline]
+    fn next(&self, at: usize) -> usize {
+        if at + 1 == self.buckets.len() { 0 } else { at + 1 }
+    }
+
+    /// Returns the number of steps from one bucket forward to another.
+    fn distance(&self, from: usize, to: usize) -> usize {
+        if from <= to { to - from } else { to + self.buckets.len() - from }
+    }
+
+    /// Returns the bucket and lane of an entry that overflowed from or through the bucket `start`.
+    fn find_overflowed(&self, start: usize) -> Option<(usize, usize)> {
+        let mut at = start;
+        while self.buckets[at].overflowed != 0 {
+            at = self.next(at);
+            let has_passed =
+                |&tag: &u16| tag != VACANT && self.distance(self.home(tag), at) >= self.distance(start, at);
+            if let Some(lane) = self.buckets[at].tags.iter().position(has_passed) {
+                return Some((at, lane));
+            }
         }
-        *self = larger;
+        None
     }
 
-    /// Inserts an entry. The table must have room.
-    fn put(&mut self, hash: u64, entry: KeyEntry) {
-        let mask = self.lines.len() - 1;
-        let mut at = hash as usize & mask;
+    /// Grows the table by the smallest step.
+    fn grow(&mut self) {
+        let old = std::mem::replace(self, CacheLineTable::with_capacity(self.len + 1));
+        self.len = old.len;
+        for bucket in old.buckets {
+            for (tag, entry) in bucket.into_entries() {
+                self.put(tag, entry);
+            }
+        }
+    }
+
+    /// Stores an entry in the first bucket that has room. Does not update `len`.
+    #[inline]
+    fn put(&mut self, tag: u16, entry: KeyEntry) {
+        let mut at = self.home(tag);
         loop {
-            let line = &mut self.lines[at];
-            if let Some(lane) = line.tags.iter().position(|&tag| tag == 0) {
-                line.tags[lane] = tag(hash);
-                line.entries[lane] = entry;
-                self.len += 1;
+            let bucket = &mut self.buckets[at];
+            if let Some(lane) = bucket.lanes_with(VACANT).next() {
+                bucket.tags[lane] = tag;
+                bucket.entries[lane] = entry;
                 return;
             }
-            line.passed += 1;
-            at = (at + 1) & mask;
+            bucket.overflowed |= filter_bit(tag);
+            at = self.next(at);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::HashMap;
+    use std::collections::{BTreeSet, HashMap};
 
     use proptest::prelude::*;
 
@@ -225,48 +311,67 @@ mod tests {
     use crate::keyspace::entry::NEVER;
 
     #[test]
-    fn bucket_is_the_size_of_a_cache_line() {
-        assert_eq!((size_of::<Line>(), align_of::<Line>()), (64, 64));
+    fn bucket_is_the_size_of_two_cache_lines() {
+        assert_eq!(size_of::<Bucket>(), 128);
     }
 
-    /// A weak hash function that causes frequent bucket overflows and tag collisions.
-    fn hash_of(entry: &KeyEntry) -> u64 {
-        let key = u64::from(entry.key()[0]);
-        ((key % 3) << 48) | (key % 5)
+    /// A weak hash function that causes tag collisions, and overflows that wrap around the end of the table.
+    fn weak_hash(key: u8) -> u64 {
+        [0, 9, 20_000, 45_001, 65_002, 65_535][usize::from(key) % 6]
+    }
+
+    fn entry(key: u8) -> KeyEntry {
+        KeyEntry::string(&[key], b"", NEVER, 0)
+    }
+
+    fn position_of(table: &CacheLineTable, key: u8) -> Option<usize> {
+        table.find(weak_hash(key), |entry| entry.key() == [key])
     }
 
     proptest! {
         #[test]
-        fn behaves_like_reference_map(steps in prop::collection::vec((any::<bool>(), 0..60u8), 0..400)) {
-            let (mut lines, mut map) = (CacheLineTable::default(), HashMap::new());
+        fn behaves_like_reference_map(steps in prop::collection::vec((any::<bool>(), 0..120u8), 0..400)) {
+            let mut table = CacheLineTable::default();
+            let mut map = HashMap::new();
             for (number, (put, key)) in steps.into_iter().enumerate() {
-                let value = number.to_string();
-                let entry = KeyEntry::string(&[key], value.as_bytes(), NEVER, 0);
-                let hash = hash_of(&entry);
-                let found = lines.find(hash, |entry| entry.key() == [key]);
+                let found = position_of(&table, key);
                 prop_assert_eq!(found.is_some(), map.contains_key(&key));
-                prop_assert!(found.is_none_or(|position| lines.matching(hash).any(|at| at == position)));
+                let all: Vec<_> = table.find_all(weak_hash(key), |entry| entry.key() == [key]).collect();
+                prop_assert_eq!(all, Vec::from_iter(found));
                 match (put, found) {
                     (true, None) => {
-                        lines.insert(hash, entry, hash_of);
+                        let value = number.to_string();
+                        table.insert(weak_hash(key), KeyEntry::string(&[key], value.as_bytes(), NEVER, 0));
                         map.insert(key, value);
                     }
                     (false, Some(position)) => {
-                        let removed = lines.remove(position, hash_of).unwrap();
+                        let removed = table.remove(position).unwrap();
                         let value = map.remove(&key).unwrap();
                         prop_assert_eq!(removed.as_string(), Some(value.as_bytes().into()));
                     }
                     _ => {}
                 }
+                for bucket in &table.buckets {
+                    prop_assert!(bucket.overflowed == 0 || bucket.iter().count() == LANES);
+                }
             }
-            prop_assert_eq!(lines.len(), map.len());
-            prop_assert_eq!(lines.iter().count(), map.len());
-            let keys: Vec<u8> = lines.iter().map(|entry| entry.key()[0]).collect();
-            for key in keys {
-                let position = lines.find(hash_of(&KeyEntry::string(&[key], b"", NEVER, 0)), |entry| entry.key() == [key]).unwrap();
-                lines.remove(position, hash_of).unwrap();
+            prop_assert_eq!(table.len(), map.len());
+            prop_assert_eq!(table.iter().count(), map.len());
+            for key in map.into_keys() {
+                table.remove(position_of(&table, key).unwrap()).unwrap();
             }
-            prop_assert!(lines.lines.iter().all(|line| line.passed == 0), "nothing is left behind");
+            prop_assert!(table.buckets.iter().all(|bucket| bucket.overflowed == 0), "nothing is left behind");
         }
+    }
+
+    #[test]
+    fn every_entry_can_be_sampled() {
+        let mut table = CacheLineTable::default();
+        assert!(table.sample(7).is_none());
+        for key in 0..40 {
+            table.insert(weak_hash(key), entry(key));
+        }
+        let samples = (0..2_000_u32).map(|number| table.sample(number.wrapping_mul(0x9E37_79B9)).unwrap());
+        assert_eq!(samples.map(KeyEntry::key).collect::<BTreeSet<_>>().len(), 40);
     }
 }

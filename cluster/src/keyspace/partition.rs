@@ -208,7 +208,7 @@ impl Partition {
     #[inline]
     pub fn remove(&mut self, slot: Slot, position: EntryPosition) -> Option<KeyEntry> {
         let hasher = self.hasher;
-        let entry = self.table_mut(slot).remove(position, hasher)?;
+        let entry = self.table_mut(slot).remove(position)?;
         self.expiring_hashes.unschedule(slot, &entry, hasher);
         self.keys -= 1;
         self.memory -= entry.memory();

@@ -12,7 +12,7 @@ impl Keyspace {
         // Take all locks first. An atomic operation between two cache misses prevents them from overlapping.
         let locked = keys.map(|key| self.cells[key?.0.partition()].lock.try_lock().zip(key));
         for (partition, (slot, hash)) in locked.iter().flatten() {
-            partition.table(*slot).prefetch_line(*hash);
+            partition.table(*slot).prefetch_bucket(*hash);
         }
         let mut not_cold = 0;
         for (index, key) in locked.iter().enumerate() {

@@ -10,9 +10,9 @@ use super::KeyHasher;
 use super::cache_line_table::CacheLineTable;
 use super::entry::KeyEntry;
 
-/// Maximum number of entries in a leaf before it splits. A full leaf occupies 512 cache lines, which bounds
+/// Maximum number of entries in a leaf before it splits. A full leaf occupies 192 buckets, which limits
 /// the cost of a split.
-const LEAF_ENTRIES_MAX: usize = 1_280;
+const LEAF_ENTRIES_MAX: usize = 1_152;
 
 /// Maximum split depth. At this depth, a leaf grows like an ordinary hash table instead of splitting (2^32
 /// leaves would never fit in memory).
@@ -23,11 +23,11 @@ const DEPTH_MAX: u32 = 32;
 pub const ORDER_BITS: u32 = 39;
 const _: () = assert!(SLOTS << ORDER_BITS == 1 << f64::MANTISSA_DIGITS);
 
-/// Returns a hash's position in SCAN order ([`ORDER_BITS`] bits). Excludes the top seven bits, which are used
-/// in tags and must still vary within a leaf, and the lowest bits, which select the line.
+/// Returns a hash's position in SCAN order ([`ORDER_BITS`] bits). Excludes the lowest 16 bits, which
+/// select the bucket and must still vary within a leaf.
 #[inline]
 pub fn scan_order(hash: u64) -> u64 {
-    (hash << 7) >> (64 - ORDER_BITS)
+    hash >> (64 - ORDER_BITS)
 }
 
 /// An entry's position, valid until the table changes.
@@ -81,10 +81,10 @@ impl SlotTable {
         Some(EntryPosition { leaf, index })
     }
 
-    /// Prefetches the cache line for a key with this hash.
+    /// Prefetches the bucket for a key with this hash.
     #[inline]
-    pub fn prefetch_line(&self, hash: u64) {
-        self.leaf_for(hash).1.prefetch_line(hash);
+    pub fn prefetch_bucket(&self, hash: u64) {
+        self.leaf_for(hash).1.prefetch_bucket(hash);
     }
 
     /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
@@ -115,8 +115,8 @@ impl SlotTable {
     }
 
     /// Removes the entry at a position.
-    pub fn remove(&mut self, position: EntryPosition, hasher: KeyHasher) -> Option<KeyEntry> {
-        let entry = self.leaf_mut(position.leaf)?.remove(position.index, |entry| hasher.hash(entry.key()))?;
+    pub fn remove(&mut self, position: EntryPosition) -> Option<KeyEntry> {
+        let entry = self.leaf_mut(position.leaf)?.remove(position.index)?;
         if let TableLayout::Many(directory) = &mut self.0 {
             directory.len -= 1;
         }
@@ -130,7 +130,7 @@ impl SlotTable {
     pub fn insert(&mut self, hash: u64, entry: KeyEntry, hasher: KeyHasher) {
         if let TableLayout::One(table) = &mut self.0 {
             if table.len() < LEAF_ENTRIES_MAX {
-                table.insert(hash, entry, |entry| hasher.hash(entry.key()));
+                table.insert(hash, entry);
                 return;
             }
             let leaf = Leaf { depth: 0, table: std::mem::take(table) };
@@ -180,18 +180,14 @@ impl SlotTable {
         let table = (0..leaves)
             .filter_map(|step| self.leaf((first + step) % leaves))
             .find(|table| !table.is_empty())?;
-        let positions = table.position_count();
-        let start = random as usize % positions;
-        (0..positions).find_map(|step| table.get((start + step) % positions))
+        table.sample(random as u32)
     }
 
     /// Returns the positions of keys with this hash. There is at most one, unless two 64-bit hashes collide.
     pub fn find_hash(&self, hash: u64, hasher: KeyHasher) -> impl Iterator<Item = EntryPosition> {
         let (leaf, table) = self.leaf_for(hash);
-        table
-            .matching(hash)
-            .filter(move |&index| table.get(index).is_some_and(|entry| hasher.hash(entry.key()) == hash))
-            .map(move |index| EntryPosition { leaf, index })
+        let matching = table.find_all(hash, move |entry| hasher.hash(entry.key()) == hash);
+        matching.map(move |index| EntryPosition { leaf, index })
     }
 
     /// Returns the size of the tables in bytes, excluding the entries' allocations.
@@ -255,7 +251,7 @@ impl Directory {
             self.split(leaf, hash, hasher);
             leaf = self.leaf(hash).0;
         }
-        self.leaves[leaf].table.insert(hash, entry, |entry| hasher.hash(entry.key()));
+        self.leaves[leaf].table.insert(hash, entry);
         self.len += 1;
     }
 
@@ -273,7 +269,7 @@ impl Directory {
         for entry in old.drain() {
             let hash = hasher.hash(entry.key());
             let half = &mut halves[top_bits(scan_order(hash), depth + 1) & 1];
-            half.insert(hash, entry, |entry| hasher.hash(entry.key()));
+            half.insert(hash, entry);
         }
         let [low, high] = halves;
         let new = self.leaves.len() as u32;
@@ -322,7 +318,7 @@ mod tests {
                 let hash = hasher.hash(&key);
                 assert_eq!(table.find_hash(hash, hasher).count(), 1);
                 let position = table.find(hash, &key).unwrap();
-                assert_eq!(table.remove(position, hasher).unwrap().key(), key);
+                assert_eq!(table.remove(position).unwrap().key(), key);
                 assert!(table.find(hash, &key).is_none());
             }
             assert!(table.is_empty() && table.sample(9).is_none());

@@ -1,8 +1,8 @@
 //! Prefetches memory for upcoming requests in a pipeline.
 //!
-//! With a million keys, a lookup stalls on memory twice: once for the table's cache line and once for the
+//! With a million keys, a lookup stalls on memory twice: once for the table's bucket and once for the
 //! entry. A pipelining client has already sent its next requests, so these stalls can overlap. We prefetch
-//! the cache lines for a group of requests, then the entries they point to, and then run the requests.
+//! the buckets for a group of requests, then the entries they point to, and then run the requests.
 //! Prefetching is skipped if there are so few keys that they fit in the CPU cache. See
 //! `docs/internals/benchmarks.md`, pipeline depths 16 and 64.
 
@@ -15,7 +15,7 @@ use super::command::table;
 use crate::command::Args;
 use crate::keyspace::Keyspace;
 
-/// Number of requests per group. The memory prefetched for a request (three cache lines) must still be in the
+/// Number of requests per group. The memory prefetched for a request (five cache lines) must still be in the
 /// cache when the request runs.
 const GROUP: usize = 16;
 
