@@ -9,8 +9,6 @@ use super::pending_effects::PendingEffects;
 use crate::config::notify::Classes;
 use crate::keyspace::Partition;
 use crate::keyspace::slot_table::EntryPosition;
-use crate::keyspace::undo::Edit;
-use crate::keyspace::value::Hash;
 
 /// Maximum number of fields per logged `HDEL`, since the number of arguments in a request is limited.
 const FIELDS_PER_EFFECT: usize = 1_024;
@@ -41,9 +39,9 @@ pub(crate) fn remove(
     limit: usize,
     classes: Classes,
 ) -> usize {
-    let Some(entry) = partition.at_mut(slot, position) else { return 0 };
+    let Some(entry) = partition.at(slot, position) else { return 0 };
     let key = entry.key().to_vec();
-    let hash = Edit::<Hash>::of(entry, effects.undo.as_mut());
+    let hash = partition.edit_hash(slot, position, effects.undo.as_mut());
     let names = hash.map(|mut hash| hash.remove_expired(now_ms, limit)).unwrap_or_default();
     let is_gone = partition.finish_edit(slot, &key, position).map(|entry| effects.discard(entry)).is_some();
     if names.is_empty() {

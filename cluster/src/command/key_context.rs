@@ -2,6 +2,7 @@
 
 mod cold;
 mod databases;
+mod hashes;
 mod removal;
 
 use std::ops::Range;
@@ -17,7 +18,7 @@ use crate::keyspace::clock::Lfu;
 use crate::keyspace::entry::{KeyEntry, KeyExpiry, NEVER};
 use crate::keyspace::slot_table::EntryPosition;
 use crate::keyspace::undo::Edit;
-use crate::keyspace::value::{Collection, LiveHash};
+use crate::keyspace::value::Collection;
 use crate::pubsub::{PubSub, SubscriptionKind};
 
 /// Number of keys to prefetch in one batch. It must be small enough that all of the keys are still in the CPU
@@ -192,8 +193,10 @@ impl<'c> KeyContext<'c> {
         }
         match self.partitions.partition(slot.partition()).at(slot, position) {
             None => Ok(None),
-            Some(KeyEntry::Str(string)) => Ok(Some(string.value_with_buffer(&mut self.effects.decompressed))),
-            Some(KeyEntry::Object(_)) => Err(CommandError::WrongType),
+            Some(entry) => {
+                let string = entry.as_string_entry().ok_or(CommandError::WrongType)?;
+                Ok(Some(string.value_with_buffer(&mut self.effects.decompressed)))
+            }
         }
     }
 
@@ -203,10 +206,10 @@ impl<'c> KeyContext<'c> {
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn string_len(&mut self, key: &[u8]) -> Result<Option<usize>> {
-        match self.entry(key) {
-            None => Ok(None),
-            Some(KeyEntry::Str(string)) => Ok(Some(string.value_len())),
-            Some(entry) => entry.as_cold().map(|cold| Some(cold.len)).ok_or(CommandError::WrongType),
+        let Some(entry) = self.entry(key) else { return Ok(None) };
+        match entry.as_string_entry() {
+            Some(string) => Ok(Some(string.value_len())),
+            None => entry.as_cold().map(|cold| Some(cold.len)).ok_or(CommandError::WrongType),
         }
     }
 
@@ -234,8 +237,10 @@ impl<'c> KeyContext<'c> {
         let partition = self.partitions.partition(slot.partition());
         let old = match found.and_then(|position| partition.at(slot, position)) {
             None => None,
-            Some(KeyEntry::Str(string)) => Some(string.value()),
-            Some(entry) => Some(entry.as_cold().ok_or(CommandError::WrongType)?.read()?.into()),
+            Some(entry) => match entry.as_cold() {
+                Some(cold) => Some(cold.read()?.into()),
+                None => Some(entry.as_string().ok_or(CommandError::WrongType)?),
+            },
         };
         let new = new(old.as_deref())?;
         self.put_string(slot, found, key, new.as_ref(), KeyExpiry::Keep);
@@ -257,7 +262,8 @@ impl<'c> KeyContext<'c> {
         match found {
             Some(position) => {
                 if let Some(undo) = &mut self.effects.undo
-                    && let Some(old @ KeyEntry::Str(_)) = partition.at(slot, position)
+                    && let Some(old) = partition.at(slot, position)
+                    && old.as_string_entry().is_some()
                 {
                     undo.copy(old);
                 }
@@ -310,8 +316,8 @@ impl<'c> KeyContext<'c> {
                 (slot, self.create(slot, key, entry)?)
             }
         };
-        let edit = |entry: &mut KeyEntry| match entry {
-            KeyEntry::Str(string) => {
+        let edit = |entry: &mut KeyEntry| match entry.as_string_entry_mut() {
+            Some(string) => {
                 if string.value_len() < len {
                     string.resize(len);
                     grows = true;
@@ -319,7 +325,7 @@ impl<'c> KeyContext<'c> {
                 string.mark_edited();
                 Ok(change(string.value_mut()))
             }
-            KeyEntry::Object(_) => Err(CommandError::WrongType),
+            None => Err(CommandError::WrongType),
         };
         let partition = self.partitions.partition(slot.partition());
         if let Some((undo, entry)) = self.effects.undo.as_mut().zip(partition.at(slot, position)) {
@@ -332,19 +338,8 @@ impl<'c> KeyContext<'c> {
         Ok(result)
     }
 
-    /// Returns the hash stored at a key, for reading. Use this instead of [`KeyContext::find`], which would
-    /// expose expired fields on a replica.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    #[inline]
-    pub fn hash(&mut self, key: &[u8]) -> Result<Option<LiveHash<'_>>> {
-        let now_ms = self.clock.now_ms;
-        Ok(self.find(key)?.map(|hash| LiveHash::new(hash, now_ms)))
-    }
-
-    /// Returns the collection stored at a key.
+    /// Returns the collection stored at a key. This method and its mutable variants do not work for hashes,
+    /// which may be packed. Use [`KeyContext::hash`] and its variants for those.
     ///
     /// # Errors
     ///

@@ -38,13 +38,3 @@ impl Partition {
         had_keys
     }
 }
-
-impl KeyEntry {
-    /// Returns the entry with its key replaced.
-    pub fn renamed(self, key: &[u8]) -> KeyEntry {
-        match self {
-            KeyEntry::Str(string) => KeyEntry::Str(string.with_key_and_expiry(key, string.expiry())),
-            KeyEntry::Object(object) => object.with_key(key),
-        }
-    }
-}

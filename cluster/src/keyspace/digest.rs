@@ -7,9 +7,9 @@
 //! digests. They are not resistant to collision attacks.
 
 use super::cold::string_digest;
-use super::entry::{KeyEntry, NEVER};
+use super::entry::{KeyEntry, NEVER, ValueRef};
 use super::value::stream::StreamId;
-use super::value::{Stream, Value};
+use super::value::{Collection, Hash, HashRef, Stream, Value};
 
 /// Returns an entry's digest. Digests are combined by wrapping addition, in any order.
 pub fn digest(entry: &KeyEntry) -> u64 {
@@ -28,14 +28,18 @@ pub fn value_digest(entry: &KeyEntry) -> u64 {
 }
 
 fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
-    match entry {
-        KeyEntry::Str(string) => {
+    match entry.value() {
+        ValueRef::Str(string) => {
             mixer.write_word(0);
             mixer.write_word(string_digest(&string.value()));
         }
-        KeyEntry::Object(object) => {
-            mixer.write_word(u64::from(object.value.tag()));
-            mix_value(&object.value, &mut mixer);
+        ValueRef::PackedHash(hash) => {
+            mixer.write_word(u64::from(Hash::TAG));
+            mix_hash(HashRef::Packed(hash), &mut mixer);
+        }
+        ValueRef::Object(value) => {
+            mixer.write_word(u64::from(value.tag()));
+            mix_value(value, &mut mixer);
         }
     }
     mixer.finish()
@@ -43,21 +47,7 @@ fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
 
 fn mix_value(value: &Value, mixer: &mut DigestHasher) {
     match value {
-        Value::Hash(hash) => {
-            mixer.write_word(hash.len() as u64);
-            let fields = hash.iter().map(|(name, value)| {
-                let mut mixer = DigestHasher::new();
-                mixer.write_bytes(name);
-                mixer.write_bytes(value);
-                // A field with no expiry keeps the digest it had before field expiration was added.
-                Some(hash.expiry(name))
-                    .filter(|at| *at != NEVER)
-                    .into_iter()
-                    .for_each(|at| mixer.write_word(at));
-                mixer.finish()
-            });
-            mixer.write_word(fields.fold(0, u64::wrapping_add));
-        }
+        Value::Hash(hash) => mix_hash(HashRef::Indexed(hash), mixer),
         Value::Set(set) => {
             mixer.write_word(set.len() as u64);
             let members = set.iter().map(|member| {
@@ -75,6 +65,21 @@ fn mix_value(value: &Value, mixer: &mut DigestHasher) {
         Value::Cold(cold) => mixer.write_word(cold.checksum),
         Value::Stream(stream) => self::mix_stream(stream, mixer),
     }
+}
+
+fn mix_hash(hash: HashRef<'_>, mixer: &mut DigestHasher) {
+    mixer.write_word(hash.len() as u64);
+    let fields = hash.fields().map(|field| {
+        let mut mixer = DigestHasher::new();
+        mixer.write_bytes(field.name);
+        mixer.write_bytes(field.value);
+        // A field with no expiry keeps the digest it had before field expiration was added.
+        if field.expiry != NEVER {
+            mixer.write_word(field.expiry);
+        }
+        mixer.finish()
+    });
+    mixer.write_word(fields.fold(0, u64::wrapping_add));
 }
 
 fn mix_stream(stream: &Stream, mixer: &mut DigestHasher) {
@@ -159,7 +164,7 @@ mod tests {
 
     use super::super::dump::{dump, restore};
     use super::super::value::list::ListEnd;
-    use super::super::value::{Hash, List, Set, SortedSet};
+    use super::super::value::{List, Set, SortedSet};
     use super::*;
 
     type Text = Vec<u8>;

@@ -6,22 +6,26 @@
 use shared::resp::write;
 
 use super::cold::Unreadable;
-use super::entry::{KeyEntry, NEVER};
-use super::value::Value;
+use super::entry::{KeyEntry, NEVER, ValueRef};
+use super::value::{Collection, Hash, HashRef, Value};
 
 /// Type tag for strings.
 const STRING: u8 = 0;
 
 /// Serializes an entry's value and appends it to the output buffer.
 pub(crate) fn dump(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
-    match entry {
-        KeyEntry::Str(string) => {
+    match entry.value() {
+        ValueRef::Str(string) => {
             out.push(STRING);
             out.extend_from_slice(&string.value());
         }
-        KeyEntry::Object(object) => {
-            out.push(object.value.tag());
-            object.value.encode(out)?;
+        ValueRef::PackedHash(hash) => {
+            out.push(Hash::TAG);
+            HashRef::Packed(hash).encode(out);
+        }
+        ValueRef::Object(value) => {
+            out.push(value.tag());
+            value.encode(out)?;
         }
     }
     Ok(())
@@ -43,7 +47,7 @@ pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<K
 /// Appends the command that restores an entry. This is either `SET key value`, plus `PXAT deadline` if the
 /// key has an expiry, or `RESTORE key deadline dump REPLACE ABSTTL`, where a deadline of 0 means no expiry.
 pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
-    if let KeyEntry::Str(string) = entry {
+    if let Some(string) = entry.as_string_entry() {
         let (key, value) = (string.key(), &*string.value());
         match entry.expiry() {
             NEVER => write::request_fast(out, &[b"SET", key, value]),

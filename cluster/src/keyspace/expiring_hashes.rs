@@ -1,7 +1,7 @@
 //! A partition's hashes with expiring fields, ordered by the time of their next expiry check.
 //!
 //! Each hash with expiring fields has exactly one item in the queue and stores its own scheduled time
-//! ([`Hash::scheduled_at`]), so stale items never accumulate, no matter how often expiries change.
+//! ([`HashRef::scheduled_at`]), so stale items never accumulate, no matter how often expiries change.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,7 @@ use shared::slot::Slot;
 use super::KeyHasher;
 use super::alarm::Alarm;
 use super::entry::{KeyEntry, NEVER};
-#[cfg(doc)]
-use super::value::Hash;
+use super::value::HashRef;
 
 /// A queue of scheduled expiry checks. Each item has a due time in Unix milliseconds, a slot and a key hash.
 #[derive(Default)]
@@ -29,7 +28,7 @@ impl ExpiringHashes {
         not_before: u64,
         alarm: &Alarm,
     ) {
-        let Some((old, new)) = entry.as_hash_mut().and_then(|hash| hash.reschedule(not_before)) else {
+        let Some((old, new)) = entry.reschedule_fields(not_before) else {
             return;
         };
         let hash = hasher.hash(entry.key());
@@ -43,7 +42,7 @@ impl ExpiringHashes {
     /// Unschedules an entry that is being removed from the partition.
     #[inline]
     pub(super) fn unschedule(&mut self, slot: Slot, entry: &KeyEntry, hasher: KeyHasher) {
-        if let Some(time) = entry.as_hash().map(|hash| hash.scheduled_at()).filter(|time| *time != NEVER) {
+        if let Some(time) = entry.as_hash().map(HashRef::scheduled_at).filter(|time| *time != NEVER) {
             self.0.remove(&(time, slot, hasher.hash(entry.key())));
         }
     }

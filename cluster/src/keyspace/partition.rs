@@ -20,6 +20,7 @@ use super::expiry_totals::ExpiryTotals;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
 use super::tracking::{NO_CLIENT, TrackingTable};
+use super::undo::{HashEdit, UndoLog};
 use super::watch::WatchedKeys;
 use super::wheel::{ExpiringKey, TimingWheel};
 
@@ -190,6 +191,19 @@ impl Partition {
         self.table_mut(slot).at_mut(position)
     }
 
+    /// Mutably borrows the hash at a position, recording changes in `undo` if there is one. Returns `None` if
+    /// the value has a different type. The caller must then call [`Partition::finish_edit`].
+    #[inline]
+    pub fn edit_hash<'p>(
+        &'p mut self,
+        slot: Slot,
+        position: EntryPosition,
+        undo: Option<&'p mut UndoLog>,
+    ) -> Option<HashEdit<'p>> {
+        let entry = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position)?;
+        HashEdit::of(entry, &mut self.memory, undo)
+    }
+
     /// Recomputes a key's size after an in-place change. If the value is now empty, removes and returns the
     /// entry. `position` is the key's position before the change, which is usually still valid.
     pub fn finish_edit(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> Option<KeyEntry> {
@@ -199,7 +213,7 @@ impl Partition {
         let entry = table.at_mut(position)?;
         self.expiring_hashes.schedule(slot, entry, self.hasher, 0, &self.alarm);
         let (before, after) = entry.remeasure();
-        let empty = entry.as_object().is_some_and(super::value::Value::is_empty);
+        let empty = entry.is_empty();
         self.memory = self.memory - before + after;
         if empty { self.remove(slot, position) } else { None }
     }
@@ -215,7 +229,7 @@ impl Partition {
         self.volatile -= usize::from(entry.expiry() != NEVER);
         self.sizes.add(entry.key(), -1, -isize::from(entry.expiry() != NEVER));
         self.expiry_totals.replace(entry.key(), entry.expiry(), NEVER);
-        if entry.as_object().is_some() {
+        if entry.as_string_entry().is_none() {
             self.blocked.on_value_removed(entry.key());
         }
         Some(entry)
@@ -244,9 +258,9 @@ impl Partition {
         let mut replaced = None;
         let (memory, old) = (entry.memory(), entry.expiry());
         let new = if let KeyExpiry::At(at) = deadline { at } else { old };
-        match entry {
-            KeyEntry::Str(string) => string.replace(value, new),
-            KeyEntry::Object(_) => {
+        match entry.as_string_entry_mut() {
+            Some(string) => string.replace(value, new),
+            None => {
                 self.expiring_hashes.unschedule(slot, entry, self.hasher);
                 replaced = Some(std::mem::replace(entry, KeyEntry::string(key, value, new, clock)));
                 self.blocked.on_value_removed(key);
@@ -356,7 +370,7 @@ impl Partition {
         let hash = self.hash(entry.key());
         let hasher = self.hasher;
         let deadline = entry.expiry();
-        if matches!(&entry, KeyEntry::Str(string) if cold::can_spill(string)) {
+        if entry.as_string_entry().is_some_and(cold::can_spill) {
             self.spill_queue.add(Ticket::new(slot, hash));
         }
         self.table_mut(slot).insert(hash, entry, hasher);

@@ -9,10 +9,10 @@ use super::stream::{self, StreamLayout};
 use super::version::Version;
 use crate::keyspace::cold::Unreadable;
 use crate::keyspace::dump;
-use crate::keyspace::entry::{KeyEntry, NEVER};
+use crate::keyspace::entry::{KeyEntry, NEVER, ValueRef};
 use crate::keyspace::value::list::ListEnd;
 use crate::keyspace::value::sorted_set::InsertOutcome;
-use crate::keyspace::value::{Hash, List, Set, SortedSet, Value};
+use crate::keyspace::value::{Hash, HashRef, List, Set, SortedSet, Value};
 
 // Type codes.
 const STRING: u8 = 0;
@@ -46,60 +46,65 @@ const TWICE: Error = Error::Damaged("a value has a duplicate element");
 
 /// Returns an entry's RDB type and the version required to read it.
 pub(super) fn type_and_version(entry: &KeyEntry) -> (u8, Version) {
-    let kind = match entry.as_object() {
-        None | Some(Value::Cold(_)) => STRING,
-        Some(Value::Hash(hash)) if has_expiring_fields(hash) => {
-            return (VALKEY_EXPIRING_HASH, Version::VALKEY);
+    if entry.as_hash().is_some_and(has_expiring_fields) {
+        return (VALKEY_EXPIRING_HASH, Version::VALKEY);
+    }
+    let kind = match entry.value() {
+        ValueRef::Str(_) | ValueRef::Object(Value::Cold(_)) => STRING,
+        ValueRef::PackedHash(_) | ValueRef::Object(Value::Hash(_)) => HASH,
+        ValueRef::Object(Value::List(_)) => LIST,
+        ValueRef::Object(Value::Set(_)) => SET,
+        ValueRef::Object(Value::SortedSet(_)) => ZSET,
+        ValueRef::Object(Value::Stream(it)) if !stream::is_portable(it) => {
+            return (STREAM_2, Version::VALKEY);
         }
-        Some(Value::Hash(_)) => HASH,
-        Some(Value::List(_)) => LIST,
-        Some(Value::Set(_)) => SET,
-        Some(Value::SortedSet(_)) => ZSET,
-        Some(Value::Stream(it)) if !stream::is_portable(it) => return (STREAM_2, Version::VALKEY),
-        Some(Value::Stream(_)) => STREAM_2,
+        ValueRef::Object(Value::Stream(_)) => STREAM_2,
     };
     (kind, Version::COMMON)
 }
 
-fn has_expiring_fields(hash: &Hash) -> bool {
+fn has_expiring_fields(hash: HashRef<'_>) -> bool {
     hash.earliest_expiry() != NEVER
 }
 
 /// Appends an entry's value, using the type returned by [`type_and_version`].
 pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
-    match entry.as_object() {
-        None => put_string(out, &entry.as_string().unwrap_or_default()),
-        Some(Value::Hash(hash)) => {
-            let has_deadlines = has_expiring_fields(hash);
-            put_length(out, hash.len() as u64);
-            for (name, value) in hash.iter() {
-                put_string(out, name);
-                put_string(out, value);
-                if has_deadlines {
-                    // Valkey also encodes a field with no expiry by setting all bits to 1.
-                    out.extend_from_slice(&hash.expiry(name).to_le_bytes());
-                }
-            }
-        }
-        Some(Value::List(list)) => {
+    match entry.value() {
+        ValueRef::Str(string) => put_string(out, &string.value()),
+        ValueRef::PackedHash(hash) => write_hash(HashRef::Packed(hash), out),
+        ValueRef::Object(Value::Hash(hash)) => write_hash(HashRef::Indexed(hash), out),
+        ValueRef::Object(Value::List(list)) => {
             put_length(out, list.len() as u64);
             list.iter_from(0).for_each(|element| put_string(out, element));
         }
-        Some(Value::Set(set)) => {
+        ValueRef::Object(Value::Set(set)) => {
             put_length(out, set.len() as u64);
             set.iter().for_each(|member| put_string(out, &member));
         }
-        Some(Value::SortedSet(set)) => {
+        ValueRef::Object(Value::SortedSet(set)) => {
             put_length(out, set.len() as u64);
             for scored in set.iter() {
                 put_string(out, scored.member);
                 out.extend_from_slice(&scored.score.to_le_bytes());
             }
         }
-        Some(Value::Stream(stream)) => stream::write(stream, out),
-        Some(Value::Cold(cold)) => put_string(out, &cold.read()?),
+        ValueRef::Object(Value::Stream(stream)) => stream::write(stream, out),
+        ValueRef::Object(Value::Cold(cold)) => put_string(out, &cold.read()?),
     }
     Ok(())
+}
+
+fn write_hash(hash: HashRef<'_>, out: &mut Vec<u8>) {
+    let has_deadlines = has_expiring_fields(hash);
+    put_length(out, hash.len() as u64);
+    for field in hash.fields() {
+        put_string(out, field.name);
+        put_string(out, field.value);
+        if has_deadlines {
+            // Valkey also encodes a field with no expiry by setting all bits to 1.
+            out.extend_from_slice(&field.expiry.to_le_bytes());
+        }
+    }
 }
 
 /// Reads a value of the given type. Returns `None` for empty collections, which occur in old files.

@@ -11,8 +11,7 @@ use crate::command::keys::expire::Conditions;
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::NEVER;
-use crate::keyspace::undo::Edit;
-use crate::keyspace::value::Hash;
+use crate::keyspace::undo::HashEdit;
 
 /// The reply for a field that does not exist.
 const NO_FIELD: i64 = -2;
@@ -37,10 +36,10 @@ impl ExpiryChange {
     }
 
     /// Applies the change to a field. Returns false if the field does not exist or has no expiry to clear.
-    fn apply(self, hash: &mut Edit<'_, Hash>, name: &[u8]) -> bool {
+    fn apply(self, hash: &mut HashEdit<'_>, name: &[u8]) -> bool {
         match self {
             ExpiryChange::Until(deadline) => hash.set_expiry(name, deadline),
-            ExpiryChange::Persist => hash.expiry(name) != NEVER && hash.set_expiry(name, NEVER),
+            ExpiryChange::Persist => hash.view().expiry(name) != NEVER && hash.set_expiry(name, NEVER),
             ExpiryChange::Remove => hash.remove(name),
         }
     }
@@ -96,12 +95,12 @@ pub(super) fn expire(
     let fields = field_list::parse_with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
     let deadline = parse_expiry((form, 2), &args, now_ms, command)?;
     let change = ExpiryChange::at(deadline, now_ms);
-    let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
+    let (mut hash, mut changed) = (context.hash_mut(key)?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        match hash.as_mut().filter(|hash| hash.get(name).is_some()) {
+        match hash.as_mut().filter(|hash| hash.view().get(name).is_some()) {
             None => reply.int(NO_FIELD),
-            Some(hash) if !conditions.are_met(hash.expiry(name), deadline) => reply.int(0),
+            Some(hash) if !conditions.are_met(hash.view().expiry(name), deadline) => reply.int(0),
             Some(hash) => {
                 change.apply(hash, name);
                 changed.push(name);
@@ -116,10 +115,10 @@ pub(super) fn expire(
 /// `HPERSIST key FIELDS count field…`
 pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let fields = field_list::parse_without_options(&args, WRONG_COUNT)?;
-    let (mut hash, mut changed) = (context.find_mut::<Hash>(args.at(1))?, Vec::new());
+    let (mut hash, mut changed) = (context.hash_mut(args.at(1))?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        let found = hash.as_mut().filter(|hash| hash.get(name).is_some());
+        let found = hash.as_mut().filter(|hash| hash.view().get(name).is_some());
         let persisted = found.map(|hash| ExpiryChange::Persist.apply(hash, name));
         reply.int(persisted.map_or(NO_FIELD, |persisted| if persisted { 1 } else { NO_DEADLINE }));
         changed.extend((persisted == Some(true)).then_some(name));
@@ -164,10 +163,10 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         Some(Expiry::Persist) => Some(ExpiryChange::Persist),
         Some(Expiry::Keep) | None => None,
     };
-    let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
+    let (mut hash, mut changed) = (context.hash_mut(key)?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        reply.put(hash.as_deref().and_then(|hash| hash.get(name)));
+        reply.put(hash.as_ref().and_then(|hash| hash.view().get(name)));
         if change.zip(hash.as_mut()).is_some_and(|(change, hash)| change.apply(hash, name)) {
             changed.push(name);
         }
@@ -206,10 +205,10 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         return reply.finish(1);
     }
     let keeps = options.expiry == Some(Expiry::Keep);
-    let mut hash = context.find_or_create::<Hash>(key)?;
-    check_capacity(hash.len(), pairs.len())?;
+    let mut hash = context.hash_or_create(key)?;
+    check_capacity(hash.view().len(), pairs.len())?;
     for [name, value] in pairs {
-        let deadline = if keeps { hash.expiry(name) } else { deadline };
+        let deadline = if keeps { hash.view().expiry(name) } else { deadline };
         hash.set(name, value);
         hash.set_expiry(name, deadline);
     }
@@ -232,7 +231,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 /// Handles setting fields whose expiry is already in the past. The fields are removed, but subscribers still
 /// receive keyspace events for every step.
 fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> Result {
-    let Some(mut hash) = context.find_mut::<Hash>(key)? else {
+    let Some(mut hash) = context.hash_mut(key)? else {
         for event in [
             KeyspaceEvent::NEW,
             KeyspaceEvent::FIELDS_SET,

@@ -16,8 +16,8 @@ use super::long_double::LongDouble;
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply, Result, ensure, with};
 use crate::keyspace::entry::NEVER;
+use crate::keyspace::value::LiveHash;
 use crate::keyspace::value::packed::Packed;
-use crate::keyspace::value::{Hash, LiveHash};
 
 const HASH: CommandGroup = CommandGroup::Hash;
 
@@ -56,8 +56,8 @@ pub const COMMANDS: &[KeysCommand] = &[
 
 fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize> {
     ensure!(args.len().is_multiple_of(2), CommandError::Arity(name.to_owned()));
-    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
-    check_capacity(hash.len(), args.len() / 2)?;
+    let mut hash = context.hash_or_create(args.at(1))?;
+    check_capacity(hash.view().len(), args.len() / 2)?;
     let new = (2..args.len()).step_by(2).filter(|&at| hash.set(args.at(at), args.at(at + 1))).count();
     context.mark_changed(args.at(1));
     Ok(new)
@@ -73,10 +73,10 @@ fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
-    let new = hash.get(args.at(2)).is_none();
+    let mut hash = context.hash_or_create(args.at(1))?;
+    let new = hash.view().get(args.at(2)).is_none();
     if new {
-        check_capacity(hash.len(), 1)?;
+        check_capacity(hash.view().len(), 1)?;
         hash.set(args.at(2), args.at(3));
         context.mark_changed(args.at(1));
     }
@@ -120,7 +120,7 @@ fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let hash = context.find_mut::<Hash>(args.at(1))?;
+    let hash = context.hash_mut(args.at(1))?;
     let removed = hash.map_or(0, |mut hash| args.from(2).filter(|name| hash.remove(name)).count());
     reply.finish(report_changes(context, args.at(1), removed))
 }
@@ -128,11 +128,11 @@ fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 /// `HGETDEL key FIELDS count field…`
 fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let fields = field_list::parse_without_options(&args, field_list::WRONG_COUNT)?;
-    let mut hash = context.find_mut::<Hash>(args.at(1))?;
+    let mut hash = context.hash_mut(args.at(1))?;
     let mut removed = false;
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        reply.put(hash.as_deref().and_then(|hash| hash.get(name)));
+        reply.put(hash.as_ref().and_then(|hash| hash.view().get(name)));
         removed |= hash.as_mut().is_some_and(|hash| hash.remove(name));
     }
     if removed {
@@ -187,9 +187,9 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 
 /// Sets the field specified by argument 2, leaving its expiry unchanged. Returns the expiry.
 fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64> {
-    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
-    check_capacity(hash.len(), 1)?;
-    let deadline = hash.expiry(args.at(2));
+    let mut hash = context.hash_or_create(args.at(1))?;
+    check_capacity(hash.view().len(), 1)?;
+    let deadline = hash.view().expiry(args.at(2));
     hash.set(args.at(2), value);
     if deadline != NEVER {
         hash.set_expiry(args.at(2), deadline);

@@ -2,7 +2,8 @@
 
 use crate::command::args::parse_int;
 use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
-use crate::keyspace::entry::KeyEntry;
+use crate::keyspace::entry::{KeyEntry, ValueRef};
+use crate::keyspace::value::HashRef;
 
 /// Maximum size in bytes of a string that Redis embeds in its header (`embstr` in OBJECT ENCODING).
 const EMBEDDED_BYTES_MAX: usize = 44;
@@ -69,15 +70,16 @@ pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 
 /// Returns the encoding name reported by OBJECT ENCODING.
 pub fn encoding(entry: &KeyEntry) -> &'static str {
-    match entry {
-        KeyEntry::Str(string) if string.is_edited() => "raw",
-        KeyEntry::Str(string)
+    match entry.value() {
+        ValueRef::Str(string) if string.is_edited() => "raw",
+        ValueRef::Str(string)
             if string.value_len() <= INTEGER_BYTES_MAX && parse_int(&string.value()).is_some() =>
         {
             "int"
         }
-        KeyEntry::Str(string) if string.value_len() <= EMBEDDED_BYTES_MAX => "embstr",
-        KeyEntry::Str(_) => "raw",
-        KeyEntry::Object(object) => object.value.encoding(),
+        ValueRef::Str(string) if string.value_len() <= EMBEDDED_BYTES_MAX => "embstr",
+        ValueRef::Str(_) => "raw",
+        ValueRef::PackedHash(hash) => HashRef::Packed(hash).encoding(),
+        ValueRef::Object(value) => value.encoding(),
     }
 }

@@ -12,7 +12,7 @@ use shared::slot::Slot;
 use crate::command::{Args, CommandError, KeyContext, Reply, Result, float};
 use crate::keyspace::database::Database;
 use crate::keyspace::value::list::ListEnd;
-use crate::keyspace::value::{Collection, Hash, List, Set, SortedSet};
+use crate::keyspace::value::{Collection, List, Set, SortedSet};
 
 /// Maximum number of elements in each command that STORE writes to the log. Logged requests can only have a
 /// limited number of arguments.
@@ -260,7 +260,7 @@ fn resolve_pattern(
     let name = [before, element, &after[..arrow.unwrap_or(after.len())]].concat();
     let key = database.stored_key(&name);
     let value = match arrow {
-        Some(at) => context.find::<Hash>(&key).map(|hash| hash?.get(&after[at + 2..])),
+        Some(at) => context.hash(&key).map(|hash| hash?.get(&after[at + 2..])),
         None => context.string(&key),
     };
     Ok(value.or_else(|error| error.if_wrong_type(Ok(None)))?.map(|value| value.to_vec().into()))

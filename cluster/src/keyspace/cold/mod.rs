@@ -22,7 +22,7 @@ use shared::slot::Slot;
 use self::file::{ColdFile, HOT_MS};
 pub use self::file::{ColdStats, ColdString, Loaded, Unreadable, string_digest};
 use super::Keyspace;
-use super::entry::{KeyEntry, KeyExpiry, StrEntry};
+use super::entry::{FlatEntry, KeyEntry, KeyExpiry};
 use super::sieve::Ticket;
 use super::value::Value;
 
@@ -131,8 +131,9 @@ impl Keyspace {
                 let due = checks.pop_front_if(|(at, _)| *at <= Some(now) || may_spill && which == Spill::All);
                 let Some((_, ticket)) = due else { break };
                 let position = partition.table(ticket.slot).find_hash(ticket.hash(), self.hasher).next();
-                let copy = match position.and_then(|position| partition.at_mut(ticket.slot, position)) {
-                    Some(KeyEntry::Str(string)) if can_spill(string) => {
+                let entry = position.and_then(|position| partition.at_mut(ticket.slot, position));
+                let copy = match entry.and_then(KeyEntry::as_string_entry_mut) {
+                    Some(string) if can_spill(string) => {
                         if string.take_used() && which == Spill::Unused || !may_spill {
                             let next = now + Duration::from_millis(HOT_MS);
                             partition.spill_queue.checks.push_back((Some(next), ticket));
@@ -146,7 +147,7 @@ impl Keyspace {
                 drop(partition);
                 if let Some(copy) = copy {
                     let is_written = self.spill_string(ticket, &copy);
-                    excess = if is_written { excess.saturating_sub(KeyEntry::Str(copy).memory()) } else { 0 };
+                    excess = if is_written { excess.saturating_sub(copy.memory()) } else { 0 };
                     has_spilled |= is_written;
                 }
             }
@@ -156,7 +157,7 @@ impl Keyspace {
 
     /// Writes a copy of a string to disk, and replaces the original unless it has changed in the meantime.
     /// Returns false if the write fails.
-    fn spill_string(&self, ticket: Ticket, copy: &StrEntry) -> bool {
+    fn spill_string(&self, ticket: Ticket, copy: &FlatEntry) -> bool {
         let (slot, key, value) = (ticket.slot, copy.key(), copy.value());
         let written = self.cold.write(slot, &value);
         if let (false, Err(error)) =
@@ -171,7 +172,8 @@ impl Keyspace {
         };
         if let Some(position) = partition.find(slot, key) {
             partition.modify(slot, position, |entry| {
-                if matches!(entry, KeyEntry::Str(string) if can_spill(string) && string.value() == value) {
+                if entry.as_string_entry().is_some_and(|string| can_spill(string) && string.value() == value)
+                {
                     *entry =
                         KeyEntry::object(key, Value::Cold(Arc::new(cold)), entry.expiry(), entry.clock());
                 }
@@ -183,6 +185,6 @@ impl Keyspace {
 
 /// Strings that are edited in place, such as bitmaps, stay in memory: commands use only parts of them.
 #[inline]
-pub(super) fn can_spill(string: &StrEntry) -> bool {
+pub(super) fn can_spill(string: &FlatEntry) -> bool {
     COLD_VALUE_BYTES.contains(&string.value_len()) && !string.is_edited()
 }

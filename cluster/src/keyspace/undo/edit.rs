@@ -48,6 +48,12 @@ impl<'e, C: Collection> Edit<'e, C> {
     pub fn of(entry: &'e mut KeyEntry, undo: Option<&'e mut UndoLog>) -> Option<Edit<'e, C>> {
         entry.as_object().and_then(C::of)?;
         let steps = undo.and_then(|undo| undo.steps(entry));
+        Edit::with_steps(entry, steps)
+    }
+
+    /// Like [`Edit::of`], for a caller that already has the entry's steps.
+    #[inline]
+    pub(super) fn with_steps(entry: &'e mut KeyEntry, steps: Option<&'e mut Steps>) -> Option<Edit<'e, C>> {
         Some(Edit { value: collection(entry)?, steps })
     }
 
@@ -76,7 +82,7 @@ impl<'e, C: Collection> Edit<'e, C> {
 }
 
 fn collection<C: Collection>(entry: &mut KeyEntry) -> Option<&mut C> {
-    if let KeyEntry::Object(object) = entry { C::of_mut(&mut object.value) } else { None }
+    entry.as_object_mut().and_then(C::of_mut)
 }
 
 impl<C> Deref for Edit<'_, C> {

@@ -81,29 +81,21 @@ impl Members for Hash {
 
 impl Edit<'_, Hash> {
     /// See [`Hash::set`].
-    pub fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
+    pub(super) fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
         save_member(self, name);
         self.value.set(name, value)
     }
 
     /// See [`Hash::set_expiry`].
-    pub fn set_expiry(&mut self, name: &[u8], deadline: u64) -> bool {
+    pub(super) fn set_expiry(&mut self, name: &[u8], deadline: u64) -> bool {
         save_member(self, name);
         self.value.set_expiry(name, deadline)
     }
 
     /// See [`Hash::remove`].
-    pub fn remove(&mut self, name: &[u8]) -> bool {
+    pub(super) fn remove(&mut self, name: &[u8]) -> bool {
         save_member(self, name);
         self.value.remove(name)
-    }
-
-    /// Removes up to `limit` fields that expired before `now_ms` and returns their names.
-    pub fn remove_expired(&mut self, now_ms: u64, limit: usize) -> Vec<Vec<u8>> {
-        let fields = self.expired(now_ms).take(limit).filter_map(|index| self.at(index));
-        let mut names: Vec<_> = fields.map(|(name, _)| name.to_vec()).collect();
-        names.retain(|name| self.remove(name));
-        names
     }
 }
 

@@ -8,10 +8,12 @@
 //! # Layout
 //!
 //! - `edit`: mutable access to a collection, and the steps that reverse its changes.
+//! - `hash`: the same for a hash, which may be packed into its entry.
 //! - `list`, `members`: reversible operations on lists, and on hashes, sets and sorted sets. Those for
 //!   streams are in `value::stream`.
 
 mod edit;
+mod hash;
 mod list;
 mod members;
 
@@ -21,10 +23,11 @@ use std::ops::Range;
 use shared::slot::Slot;
 
 pub use self::edit::Edit;
+pub use self::hash::HashEdit;
 
 use self::edit::Steps;
 use super::Partitions;
-use super::entry::KeyEntry;
+use super::entry::{KeyEntry, ValueRef};
 use super::value::Value;
 
 /// The information needed to reverse a transaction's changes.
@@ -84,14 +87,14 @@ impl UndoLog {
 
     /// Saves the given byte ranges and the length of a string that is about to be edited in place.
     pub fn save_bytes(&mut self, entry: &KeyEntry, ranges: impl Iterator<Item = Range<usize>>) {
-        let KeyEntry::Str(string) = entry else { return };
+        let Some(string) = entry.as_string_entry() else { return };
         let Some(steps) = self.steps(entry) else { return };
         let old = string.value();
         for range in ranges {
             let (len, start) = (old.len(), range.start.min(old.len()));
             let bytes = old[start..range.end.min(len)].to_vec();
             steps.push(bytes.len(), move |entry| {
-                if let KeyEntry::Str(string) = entry {
+                if let Some(string) = entry.as_string_entry_mut() {
                     string.resize(len);
                     string.value_mut()[start..start + bytes.len()].copy_from_slice(&bytes);
                 }
@@ -133,10 +136,11 @@ impl UndoLog {
 /// Returns true if an edit could convert the value to another encoding, which undo steps cannot reverse. Such
 /// collections are small, and a string is converted only by its first edit.
 fn may_change_encoding(entry: &KeyEntry) -> bool {
-    match entry {
-        KeyEntry::Str(string) => !string.is_edited(),
-        KeyEntry::Object(object) => match &object.value {
-            Value::Hash(hash) => hash.is_packed(),
+    match entry.value() {
+        ValueRef::Str(string) => !string.is_edited(),
+        ValueRef::PackedHash(_) => true,
+        ValueRef::Object(value) => match value {
+            Value::Hash(_) => false,
             Value::Set(set) => set.is_packed(),
             Value::SortedSet(set) => set.is_packed(),
             Value::Cold(_) => true,

@@ -8,25 +8,21 @@
 //! - [`hash`], [`list`], [`set`], [`sorted_set`], [`stream`]: the types.
 //! - [`packed`], [`int_set`]: small values stored in a single allocation.
 //! - [`dense`]: large values, indexed by key.
-//! - `field_expiries`: hash field expiry; [`live_hash`]: a hash view that hides expired fields.
 //! - [`codec`]: base file encoding; [`heap`]: actual allocation sizes.
 
 pub mod codec;
 pub mod dense;
-mod field_expiries;
 pub mod hash;
 pub mod heap;
 pub mod int_set;
 pub mod list;
-pub mod live_hash;
 pub mod packed;
 pub mod set;
 pub mod sorted_set;
 pub mod stream;
 
-pub use hash::Hash;
+pub use hash::{Hash, HashRef, LiveHash};
 pub use list::List;
-pub use live_hash::LiveHash;
 pub use set::Set;
 pub use sorted_set::SortedSet;
 pub use stream::Stream;
@@ -38,6 +34,12 @@ use super::cold::{ColdString, Unreadable};
 
 /// The keyspace's interface to a value type.
 pub trait Collection: Default + Into<Value> {
+    /// The dump tag.
+    const TAG: u8;
+
+    /// The name reported by TYPE.
+    const TYPE_NAME: &'static str;
+
     /// Downcasts a value to this type. Returns `None` if the value has a different type.
     fn of(value: &Value) -> Option<&Self>;
 
@@ -54,7 +56,7 @@ pub trait Collection: Default + Into<Value> {
 /// - whether the key is kept when its value is empty
 macro_rules! types {
     ($($(#[$doc:meta])* $type:ident in $holder:ty, $tag:literal, $name:literal, $stays_empty:literal;)*) => {
-        /// Any value other than a string in memory.
+        /// Any value other than a string in memory or a packed hash.
         #[derive(Debug, Clone)]
         pub enum Value {
             $($(#[$doc])* $type($holder),)*
@@ -121,6 +123,9 @@ macro_rules! types {
             }
 
             impl Collection for $type {
+                const TAG: u8 = $tag;
+                const TYPE_NAME: &'static str = $name;
+
                 fn of(value: &Value) -> Option<&$type> {
                     if let Value::$type(value) = value { Some(value.borrow()) } else { None }
                 }
@@ -135,7 +140,7 @@ macro_rules! types {
 
 types! {
     /// A map of fields to values.
-    Hash in Hash, 1, "hash", false;
+    Hash in Box<Hash>, 1, "hash", false;
     /// A sequence of strings.
     List in List, 2, "list", false;
     /// A set of unique strings.
@@ -158,7 +163,7 @@ mod tests {
         let mut bytes = vec![];
         value.encode(&mut bytes).unwrap();
         let back = Value::decode(value.tag(), &bytes).unwrap();
-        assert_eq!((back.type_name(), back.encoding()), ("hash", "listpack"));
+        assert_eq!(back.type_name(), "hash");
         assert!(Value::decode(99, &bytes).is_err());
     }
 

@@ -21,7 +21,7 @@ pub struct PackedStrings<const TWO_WAY: bool> {
 /// Packed strings that can be traversed in both directions.
 pub type Packed = PackedStrings<true>;
 
-/// Packed strings without length suffixes, which can only be traversed forward. Used by hashes and sets.
+/// Packed strings without length suffixes, which can only be traversed forward. Used by sets.
 pub type ForwardPacked = PackedStrings<false>;
 
 /// The offset of an entry, or the offset just past the last entry.
