@@ -17,6 +17,10 @@ use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
 use crate::keyspace::undo::UndoLog;
 
+/// Size from which a removed value is freed in the background, in bytes. Handing a smaller value to
+/// another thread would save little.
+const LARGE_VALUE_BYTES: usize = 256 * 1024;
+
 /// A list of keys and their slots, stored in a single buffer.
 #[derive(Default)]
 pub(crate) struct Keys {
@@ -88,6 +92,8 @@ pub struct PendingEffects {
     pub(crate) voids_caches: bool,
     /// Removed tables and entries. Dropping them is slow, so it happens after the locks are released.
     pub(crate) removed: Vec<Box<dyn Send + Sync>>,
+    /// Large collections that were removed or replaced. They are freed in the background.
+    pub(crate) large_values: Vec<KeyEntry>,
     /// Pending sharded Pub/Sub messages, stored as alternating channel names and payloads. They are published
     /// after all writes have been logged.
     pub(crate) published: Keys,
@@ -136,6 +142,7 @@ impl PendingEffects {
         self.published.clear();
         self.broadcast.clear();
         self.undo = None;
+        self.large_values.clear();
         self.keyspace_events.clear();
         self.several_slots = several_slots;
         self.flushed.clear();
@@ -175,11 +182,13 @@ impl PendingEffects {
         }
     }
 
-    /// Drops an entry that was removed or replaced, unless a rollback would need it.
+    /// Drops an entry that was removed or replaced, unless a rollback would need it or it is large.
     #[inline]
     pub(crate) fn discard(&mut self, entry: KeyEntry) {
         if let Some(undo) = &mut self.undo {
             undo.keep(entry);
+        } else if entry.as_object().is_some() && entry.memory() >= LARGE_VALUE_BYTES {
+            self.large_values.push(entry);
         }
     }
 

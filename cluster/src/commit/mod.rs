@@ -26,6 +26,7 @@ mod rollback;
 pub mod route;
 mod undeclared;
 
+use rustidocs_runtime::task;
 use shared::slot::Slot;
 
 pub use self::blocked::{KeyWait, dequeue};
@@ -296,6 +297,9 @@ fn finish(
     last: Option<(&CommandSpec, Args<'_>)>,
     clock: Clock,
 ) -> Result<(), CommandError> {
+    if !effects.large_values.is_empty() {
+        free_in_background(node, effects);
+    }
     log(node, locks, effects, slot, last, clock)?;
     if let Some(slot) = slot
         && effects.appended.is_some()
@@ -321,6 +325,16 @@ fn finish(
         }
     }
     Ok(())
+}
+
+/// Frees the large values that were removed or replaced, without making any client wait.
+#[cold]
+fn free_in_background(node: &Node, effects: &mut PendingEffects) {
+    let values = std::mem::take(&mut effects.large_values);
+    // The caller may be a script's thread, which has no runtime.
+    node.workers.spawn(async move {
+        task::spawn_blocking(move || drop(values));
+    });
 }
 
 /// Sends published messages to their subscribers.

@@ -3,6 +3,7 @@
 //! The first byte is the type tag (0 for a string, otherwise [`Value::tag`]). The value follows: raw bytes
 //! for a string, or the type's own encoding.
 
+use crc::{CRC_16_XMODEM, Crc, Table};
 use shared::resp::write;
 
 use super::cold::Unreadable;
@@ -11,6 +12,9 @@ use super::value::{Collection, Hash, HashRef, Value};
 
 /// Type tag for strings.
 const STRING: u8 = 0;
+
+/// The same checksum as [`shared::slot::crc16`], but computed 16 bytes at a time, because dumps can be large.
+static CRC: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 
 /// Serializes an entry's value and appends it to the output buffer.
 pub(crate) fn dump(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
@@ -70,12 +74,28 @@ pub fn write_restore_from_dump(key: &[u8], deadline: u64, dumped: Vec<u8>, out: 
 
 /// Appends a CRC-16 checksum to a dump, as required by RESTORE.
 pub fn with_checksum(mut dumped: Vec<u8>) -> Vec<u8> {
-    dumped.extend_from_slice(&shared::slot::crc16(&dumped).to_le_bytes());
+    dumped.extend_from_slice(&CRC.checksum(&dumped).to_le_bytes());
     dumped
 }
 
 /// Returns the dump without its checksum, or `None` if the checksum is wrong.
 pub fn verify_checksum(dumped: &[u8]) -> Option<&[u8]> {
     let (dumped, sum) = dumped.split_last_chunk::<2>()?;
-    (shared::slot::crc16(dumped) == u16::from_le_bytes(*sum)).then_some(dumped)
+    (CRC.checksum(dumped) == u16::from_le_bytes(*sum)).then_some(dumped)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn checksum_matches_existing_logs(dumped: Vec<u8>) {
+            let expected = [&dumped[..], &shared::slot::crc16(&dumped).to_le_bytes()].concat();
+            prop_assert_eq!(verify_checksum(&expected), Some(&dumped[..]));
+            prop_assert_eq!(with_checksum(dumped), expected);
+        }
+    }
 }

@@ -192,6 +192,7 @@ impl KeyspaceReplay<'_> {
             }
             tracing::warn!(%slot, command = name, %error, "cannot replay a logged effect");
         }
+        effects.large_values.clear();
         if !effects.keyspace_events.is_empty() {
             effects.keyspace_events.publish(clock.notify, self.pubsub);
         }

@@ -97,6 +97,26 @@ fn only_the_changed_data_is_logged() {
 }
 
 #[test]
+fn large_collection_can_be_renamed_over_another() {
+    let mut server = primary();
+    let replica = replica_of(&server);
+    let mut client = server.connect();
+    let members: Vec<String> = (0..20_000).map(|number| format!("member:{number}")).collect();
+    for (begin, skipped) in [("SADD a", 0), ("SADD {a}2", 1), ("HSET b", 0)] {
+        let members = members[skipped..].iter().map(String::as_str);
+        client.call(&begin.split(' ').chain(members).collect::<Vec<_>>());
+    }
+    send_all(&mut client, "RENAME {a}2 a; RENAME a b");
+    assert_eq!(client.cmd("SCARD b"), ":19999");
+    assert_eq!(client.cmd("DBSIZE"), ":1");
+    wait_in_sync(&server, &replica);
+    assert_same_data(&server, &replica);
+    assert_eq!(client.cmd("WAITAOF 1 1 0"), "*[:1, :1]");
+    let before = contents(&mut client);
+    assert_eq!(contents(&mut kill_and_start(&mut server)), before);
+}
+
+#[test]
 fn random_transactions_are_replicated_and_persisted() {
     let seed = test_seed();
     println!("seed {seed}");
