@@ -135,7 +135,9 @@ pub fn check_slot_with_owner(
         Ownership::Importing { from: None } => {
             Err(CommandError::from_static("CLUSTERDOWN Hash slot not served"))
         }
-        Ownership::Other(_) if client.readonly && flags & flag::READ != 0 && view.replicates_slot(slot) => {
+        Ownership::Other(_)
+            if client.readonly && is_allowed_on_replica(flags) && view.replicates_slot(slot) =>
+        {
             Ok(())
         }
         Ownership::Other(address) => Err(CommandError::Moved(slot, address)),
@@ -149,6 +151,12 @@ pub fn check_slot_with_owner(
             }
         }
     }
+}
+
+/// Returns true for reads, SSUBSCRIBE and SUNSUBSCRIBE.
+fn is_allowed_on_replica(flags: u32) -> bool {
+    const SHARDED_SUBSCRIPTION: u32 = flag::CHANNEL_KEYS | flag::WHILE_SUBSCRIBED;
+    flags & flag::READ != 0 || flags & SHARDED_SUBSCRIPTION == SHARDED_SUBSCRIPTION
 }
 
 /// Rejects a command with these flags unless the configuration allows it while the cluster is down.

@@ -9,6 +9,7 @@
 //! - [`subscriber`]: a subscribed connection; [`channel`]: the subscribers of one channel or pattern.
 //! - [`message`]: message encoding.
 //! - [`interest`]: the subscriptions advertised to other nodes.
+//! - [`relay_queue`]: the sharded channels that a replica needs from its primary.
 //! - [`outbox`]: messages pushed to a client; `limit`: subscriber output buffer limits.
 
 pub mod channel;
@@ -17,6 +18,7 @@ mod limit;
 pub mod message;
 pub mod outbox;
 pub mod registry;
+pub mod relay_queue;
 pub mod subscriber;
 
 pub use registry::PubSub;

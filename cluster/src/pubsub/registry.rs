@@ -13,6 +13,7 @@ use shared::slot_set::SlotSet;
 use super::channel::Channel;
 use super::interest::{Interest, InterestTopic};
 use super::message::{EncodedMessage, write_confirmation};
+use super::relay_queue::RelayQueue;
 use super::subscriber::{Subscriber, SubscriptionKind};
 use crate::config::validated::OutputLimit;
 use crate::glob;
@@ -34,6 +35,8 @@ pub struct PubSub {
     pattern_count: AtomicUsize,
     /// The subscriptions advertised to other nodes.
     pub interest: Interest,
+    /// The sharded channels that this replica needs from its primary.
+    pub relay_queue: RelayQueue,
     limit: RwLock<OutputLimit>,
 }
 
@@ -46,6 +49,7 @@ impl PubSub {
             patterns: RwLock::default(),
             pattern_count: AtomicUsize::new(0),
             interest: Interest::default(),
+            relay_queue: RelayQueue::default(),
             limit: RwLock::new(limit),
         }
     }
@@ -106,12 +110,17 @@ impl PubSub {
     pub fn on_slots_lost(&self, slots: &SlotSet) {
         let mut names = self.active_channels(SubscriptionKind::Shard, None);
         names.retain(|name| slots.contains(Slot::for_key(name)));
-        let limit = *self.limit.read();
         for name in names {
-            let Some(channel) = find(&self.shard_channels, &name) else { continue };
-            for subscriber in channel.all() {
-                self.cancel_sharded(&subscriber, &name, &limit);
-            }
+            self.cancel_sharded_channel(&name);
+        }
+    }
+
+    /// Cancels all subscriptions to a sharded channel, and notifies the subscribers.
+    pub fn cancel_sharded_channel(&self, name: &Bytes) {
+        let limit = *self.limit.read();
+        let Some(channel) = find(&self.shard_channels, name) else { return };
+        for subscriber in channel.all() {
+            self.cancel_sharded(&subscriber, name, &limit);
         }
     }
 

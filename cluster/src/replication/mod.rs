@@ -13,10 +13,12 @@
 //! - [`link`]: the replica's side of a link. `handshake`: connection setup. [`ingest`]: applies frames to the
 //!   log and keyspace. `buffered`: buffers partially received writes. `silence`: timeouts for a silent
 //!   primary.
+//! - [`channel_relay`]: sharded messages for a replica's subscribers.
 //! - `foreign`: the link to a Redis or Valkey primary.
 
 mod buffered;
 mod catch_up;
+pub mod channel_relay;
 pub(crate) mod codec;
 pub mod digests;
 pub(crate) mod entries;

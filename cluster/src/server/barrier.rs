@@ -26,6 +26,8 @@ pub(super) struct ReplyDependencies {
     pub(super) keys: bool,
     /// The latest unsynced slot migration change in `nodes.conf` that the replies depend on.
     pub(super) unsynced_move: Option<u64>,
+    /// The latest request to relay sharded channels from the primary.
+    pub(super) relay_request: Option<u64>,
     /// The latest generation containing a write from this batch.
     wrote: Option<Generation>,
     /// Set if the writes must reach the log before the replies are sent. The value is true if they must be
@@ -37,7 +39,14 @@ pub(super) struct ReplyDependencies {
 impl ReplyDependencies {
     /// Creates an empty set of dependencies for a new batch.
     pub(super) fn new(promotions: u64) -> ReplyDependencies {
-        ReplyDependencies { promotions, keys: false, unsynced_move: None, wrote: None, logged: None }
+        ReplyDependencies {
+            promotions,
+            keys: false,
+            unsynced_move: None,
+            relay_request: None,
+            wrote: None,
+            logged: None,
+        }
     }
 
     /// Adds a write that was appended to the log.
@@ -67,6 +76,7 @@ impl ReplyDependencies {
     ) -> Vec<Barrier> {
         let others = [
             subscriptions.map(|version| Barrier::Subscriptions { version }),
+            self.relay_request.map(|request| Barrier::Relay { request }),
             self.unsynced_move.map(|text| Barrier::MoveKnown { text }),
         ];
         // Another node may be primary by the time the other conditions hold.
@@ -135,6 +145,11 @@ pub(super) enum Barrier {
         /// The subscription version that the other nodes must have received.
         version: u64,
     },
+    /// This replica must have subscribed to its primary, which gives SSUBSCRIBE the same guarantee.
+    Relay {
+        /// The number of the request to relay the channels.
+        request: u64,
+    },
     /// A change to a slot migration must be persisted and sent to the shard's replicas, which may later have
     /// to redirect clients for an exported key or serve an imported key.
     MoveKnown {
@@ -164,6 +179,10 @@ impl Barrier {
                 if let Some(bus) = &node.bus {
                     bus.messages.wait_for_interest_ack(version).await;
                 }
+                Ok(())
+            }
+            Barrier::Relay { request } => {
+                node.pubsub.relay_queue.wait_until_completed(request).await;
                 Ok(())
             }
             Barrier::MoveKnown { text } => {

@@ -108,6 +108,7 @@ impl<'b> RequestBatch<'b> {
         session.update_client_info(self.clock.now_ms, self.timing.last_command());
 
         let subscriptions = session.new_subscriptions.take();
+        self.dependencies.relay_request = session.relay_request.take();
         BatchOutcome {
             barriers: self.dependencies.barriers(self.node, session.consistency, subscriptions),
             forwarded: self.forwarded.take(),

@@ -46,6 +46,9 @@ pub struct Session {
     /// Set if subscriptions were added since the last batch. Replies wait until other nodes have this
     /// subscription version.
     pub new_subscriptions: Option<u64>,
+    /// Set if sharded subscriptions were added on a replica since the last batch. Replies wait until this
+    /// request to relay the channels is completed.
+    pub relay_request: Option<u64>,
     /// Requests queued since MULTI.
     pub transaction: Option<Transaction>,
     /// Total DEBUG SLEEP time in the current transaction.
@@ -187,6 +190,7 @@ impl Session {
             is_internal: false,
             subscription: None,
             new_subscriptions: None,
+            relay_request: None,
             transaction: None,
             sleep_after_exec: None,
             watch: Watch::default(),

@@ -12,6 +12,7 @@ use crate::command::spec::{ALL_KEYS, ONE_KEY};
 use crate::command::{Args, CommandError, CommandGroup, KeyContext, Reply, Result, ensure, with};
 use crate::commit::route::{self, ClientFlags};
 use crate::pubsub::{Subscription, SubscriptionKind};
+use crate::replication::channel_relay;
 
 const GROUP: CommandGroup = CommandGroup::PubSub;
 
@@ -77,12 +78,17 @@ fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
     subscribe(context, args, reply)?;
     // The slot may have moved between the check and the subscribe, leaving a stale subscription.
     let (view, slot) = (&context.node.view, Slot::for_key(args.at(1)));
-    let moved = route::check_slot(context.config, view, slot, CHANNEL_KEYS, ClientFlags::default());
+    let client = ClientFlags { asking: false, ..context.session.routing_flags() };
+    let moved = route::check_slot(context.config, view, slot, SHARDED, client);
     if let (Err(error), Some(subscription)) = (moved, &context.session.subscription) {
         for name in args.from(1) {
             subscription.unsubscribe(SubscriptionKind::Shard, name);
         }
         return Err(error);
+    }
+    if view.replicates_slot(slot) {
+        let channels = args.from(1).map(Bytes::copy_from_slice);
+        context.session.relay_request = Some(channel_relay::request(context.node, channels));
     }
     Ok(())
 }
@@ -101,8 +107,8 @@ fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         let count = subscription.subscribe(scope, name);
         reply_confirmation(reply, &kind, Some(name), count);
     }
-    // Sharded messages are published on this node, so the subscription does not need to be advertised to
-    // other nodes.
+    // Sharded messages come from this node or its primary, so the subscription does not need to be advertised
+    // to other nodes.
     if let (Some(bus), SubscriptionKind::Channel | SubscriptionKind::Pattern) = (&context.node.bus, scope) {
         session.new_subscriptions = bus.unacked_interest_version();
     }

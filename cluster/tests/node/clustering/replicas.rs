@@ -214,3 +214,31 @@ fn replication_fails_when_the_log_is_disabled() {
     refused(0, with.as_str().unwrap(), "a replica requires a log: appendonly must be yes");
     refused(1, without.as_str().unwrap(), "A primary with replicas requires a log: appendonly must be yes");
 }
+
+#[test]
+fn replica_relays_sharded_messages_until_its_primary_fails() {
+    let mut cluster = Cluster::start_rustidocs(1, 1);
+    let mut publisher = raw_client(cluster.node(0));
+    let mut listener = raw_client(cluster.node(1));
+    assert!(listener.cmd("SSUBSCRIBE news").starts_with("-MOVED "));
+    assert_eq!(listener.cmd("READONLY"), "+OK");
+    assert!(listener.cmd("SPUBLISH news m").starts_with("-MOVED "));
+
+    for (channel, count) in [("news", 1), ("sports", 2)] {
+        let confirmation = listener.cmd(&format!("SSUBSCRIBE {channel}"));
+        assert_eq!(confirmation, format!("*[$ssubscribe, ${channel}, :{count}]"));
+        for number in 0..20 {
+            assert_eq!(publisher.cmd(&format!("SPUBLISH {channel} {number}")), ":1");
+        }
+        for number in 0..20 {
+            assert_eq!(format!("{:?}", listener.read()), format!("*[$smessage, ${channel}, ${number}]"));
+        }
+    }
+
+    assert_eq!(listener.cmd("SUNSUBSCRIBE sports"), "*[$sunsubscribe, $sports, :1]");
+    wait::until("the replica drops the unused channel", || publisher.cmd("SPUBLISH sports m") == ":0");
+    publisher.cmd("SPUBLISH news last");
+    assert_eq!(format!("{:?}", listener.read()), "*[$smessage, $news, $last]");
+    cluster.node_mut(0).kill();
+    assert_eq!(format!("{:?}", listener.read()), "*[$sunsubscribe, $news, :0]");
+}
