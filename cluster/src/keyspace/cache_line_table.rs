@@ -1,16 +1,16 @@
 //! A hash table whose buckets are pairs of cache lines.
 //!
 //! With a million keys, every lookup misses the CPU cache, so its cost depends on the number of consecutive
-//! misses. Each bucket stores seven entries and a tag of two bytes from each entry's hash. A lookup loads both
-//! cache lines at once, and reads an entry only if its tag matches.
+//! misses. Each bucket stores seven entries and a tag of two bytes from each entry's hash. A lookup loads
+//! both cache lines at once, and reads an entry only if its tag matches.
 //!
 //! The tag also selects the bucket. The table can therefore be resized without reading any key, which is
 //! cheap enough to do in small steps, so little memory is unused. The price is that tags match by accident
 //! more often as the table grows. It is meant for a few thousand entries at most.
 //!
-//! If an entry's bucket is full, the entry overflows into the next one. Each bucket has a small Bloom filter of
-//! the entries that overflowed, so most lookups of missing keys stop early. Removal moves overflowed entries
-//! back, so a table does not get slower as its keys are replaced.
+//! If an entry's bucket is full, the entry overflows into the next one. Each bucket has a small Bloom filter
+//! of the entries that overflowed, so most lookups of missing keys stop early. Removal moves overflowed
+//! entries back, so a table does not get slower as its keys are replaced.
 
 use prefetch_index::prefetch_index;
 
@@ -35,8 +35,8 @@ const VACANT: u16 = 0;
 struct Bucket {
     /// The tag of each entry, or [`VACANT`].
     tags: [u16; LANES],
-    /// The [`filter_bit`] of every entry that overflowed from this bucket to the next. Bits of removed entries
-    /// may remain. Always zero unless the bucket is full.
+    /// The [`filter_bit`] of every entry that overflowed from this bucket to the next. Bits of removed
+    /// entries may remain. Always zero unless the bucket is full.
     overflowed: u16,
     entries: [KeyEntry; LANES],
 }

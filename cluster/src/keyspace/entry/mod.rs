@@ -1,7 +1,7 @@
 //! A key with its value, expiry and access clock.
 //!
-//! A string or a small hash is a single allocation that also contains the key ([`FlatEntry`]). Any other value
-//! is an object with separate allocations.
+//! A string or a small hash is a single allocation that also contains the key ([`FlatEntry`]). Any other
+//! value is an object with separate allocations.
 
 mod flat;
 

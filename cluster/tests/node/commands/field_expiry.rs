@@ -289,3 +289,36 @@ fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
     assert_eq!(to.cmd(&format!("MIGRATE 127.0.0.1 {} {tag} 0 10000", cluster.node(0).port())), "+OK");
     assert_eq!(send_all(&mut from, &format!("ASKING; {reported}")), "*[:-1, :4000000000400]");
 }
+
+#[test]
+fn small_hashes_use_little_memory() {
+    let server = TestServer::start(&[]);
+    let mut client = server.connect();
+    client.cmd("HSET plain name alice age 30 city paris");
+    client.cmd("HSETEX expiring EX 1000 FIELDS 2 a 1 b 2");
+    for key in ["plain", "expiring"] {
+        let bytes: usize = client.cmd(&format!("MEMORY USAGE {key}"))[1..].parse().unwrap();
+        assert!(bytes <= 80, "{key}: {bytes} bytes");
+    }
+}
+
+#[test]
+fn fields_expire_after_a_small_hash_grows() {
+    let server = TestServer::start(&[]);
+    let mut client = server.connect();
+    let many: String = (0..40).map(|number| format!(" f{number} v")).collect();
+    let long = "x".repeat(65);
+    send_all(
+        &mut client,
+        &format!(
+            "MULTI; HSETEX many PX 20 FIELDS 1 a 1; HSET many {many}; HSETEX long PX 20 FIELDS 1 a 1;
+             HSET long b {long}; HSET late a 1 {many}; HPEXPIRE late 20 FIELDS 1 a; EXEC"
+        ),
+    );
+    wait::until("the fields are reclaimed", || server.info_number("stats", "expired_fields") == 3);
+    for (key, len) in [("many", ":40"), ("long", ":1"), ("late", ":40")] {
+        assert_eq!(client.cmd(&format!("HLEN {key}")), len);
+    }
+    client.cmd("DEL many long late");
+    assert!(client.cmd("MEMORY STATS").contains("$dataset.bytes, :0,"));
+}

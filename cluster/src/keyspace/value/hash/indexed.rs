@@ -178,8 +178,8 @@ impl Hash {
         self.expiring.as_ref().map_or(NEVER, |expiring| expiring.scheduled)
     }
 
-    /// Sets [`HashRef::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the old
-    /// and new times if the hash has expiring fields or its last expiry was just removed.
+    /// Sets [`HashRef::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the
+    /// old and new times if the hash has expiring fields or its last expiry was just removed.
     #[inline]
     pub(in crate::keyspace) fn reschedule(&mut self, not_before: u64) -> Option<(u64, u64)> {
         let expiring = self.expiring.as_mut()?;

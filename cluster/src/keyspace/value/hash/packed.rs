@@ -4,8 +4,8 @@
 //!
 //! - the number of fields (2 bytes), combined with the [`HAS_EXPIRIES`] flag
 //! - if that flag is set, the time of the next expiry check (8 bytes)
-//! - the fields in insertion order: the name and the value, each with a one-byte length prefix, followed by the
-//!   field's expiry (8 bytes) if the flag is set
+//! - the fields in insertion order: the name and the value, each with a one-byte length prefix, followed by
+//!   the field's expiry (8 bytes) if the flag is set
 //!
 //! Integers are little-endian. This encoding is used only in memory.
 

@@ -35,6 +35,11 @@ fn step(fields: u16) -> impl Strategy<Value = Step> {
     ]
 }
 
+/// Generates steps for hashes that stay packed and for hashes that outgrow that encoding.
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    (4u16..70).prop_flat_map(|fields| prop::collection::vec(step(fields), 0..200))
+}
+
 fn name(number: u16) -> Vec<u8> {
     format!("field:{number}").into_bytes()
 }
@@ -102,7 +107,7 @@ fn assert_matches(hash: HashRef<'_>, model: &Model) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn hash_matches_map_model(steps in (4u16..70).prop_flat_map(|fields| prop::collection::vec(step(fields), 0..200))) {
+    fn hash_matches_map_model(steps in steps()) {
         let mut entry = KeyEntry::empty_hash(b"key", 0);
         let mut model = Model::new();
         for step in steps {
