@@ -6,8 +6,8 @@
 //!
 //! # Layout
 //!
-//! - [`node`]: compares our node with Valkey and Redis on throughput, CPU time per operation and memory per
-//!   key.
+//! - [`node`]: compares our node with Valkey and Redis on throughput and CPU time per operation.
+//! - [`memory`]: memory per key; [`large_data`]: snapshots, syncs and renames of large amounts of data.
 //! - [`encryption`]: a node's TLS overhead.
 //! - [`service`]: compares our document service with Hocuspocus.
 //! - [`sheets`]: the service's resource usage with one large spreadsheet and with many spreadsheets.
@@ -19,16 +19,20 @@
 //! - [`jobs`]: jobs that are accepted by a queue and then lost during a failover.
 //! - [`migration`]: slot migration under load.
 //! - [`publish`]: the cluster-wide cost of a published message.
+//! - [`client`]: a minimal connection to a server.
 //! - [`report`]: Markdown tables of results and goals.
 //! - [`chart`]: the README's speed chart.
 
 mod chart;
+mod client;
 mod desktop;
 mod documents;
 mod encryption;
 mod failover;
 mod jobs;
+mod large_data;
 mod losses;
+mod memory;
 mod migration;
 mod node;
 mod publish;
@@ -48,8 +52,10 @@ use crate::repository::profile_dir;
 use crate::setup;
 
 /// All benchmarks in run order, each with the cargo targets that it needs besides the node.
-const PARTS: [(&str, &str, Measure); 12] = [
+const PARTS: [(&str, &str, Measure); 14] = [
     ("node", "", node::measure),
+    ("memory", "", |_| memory::measure()),
+    ("large", "", large_data::measure),
     ("encryption", "", encryption::measure),
     ("documents", "--bin rustidocs-server --example load", |_| documents::measure()),
     ("service", "--bin rustidocs-server --example load", service::measure),

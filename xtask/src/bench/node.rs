@@ -1,4 +1,4 @@
-//! Compares our node with Valkey and Redis: throughput, CPU time per operation, memory per key.
+//! Compares our node with Valkey and Redis: throughput and CPU time per operation.
 
 use std::process::Command;
 
@@ -13,7 +13,7 @@ const KEYS: usize = 1_000_000;
 /// Number of jobs per BullMQ round.
 const JOBS: u32 = 10_000;
 
-const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
+pub(super) const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
 
 /// The servers to compare, starting with our node and ending with the floor.
 const SERVERS: [(&str, ServerKind); 4] = [
@@ -64,7 +64,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let with_log = throughput(true, &workloads("set", 100), rounds)?;
     let commands = [workloads("get", 100), workloads("set", 100), workloads("incr", 0), workloads("hset", 3)];
     let loads: Vec<_> = commands.into_iter().flatten().chain(SCRIPTED).collect();
-    Ok(vec![throughput(false, &loads, rounds)?, with_log, measure_memory()?])
+    Ok(vec![throughput(false, &loads, rounds)?, with_log])
 }
 
 pub(super) struct Measurement {
@@ -177,37 +177,4 @@ impl Workload {
             .and_then(|field| field.trim_matches('"').parse().ok())
             .ok_or_else(|| format!("no result in redis-benchmark output: {text}"))
     }
-}
-
-fn measure_memory() -> Result<ReportSection, String> {
-    let describe = |count: u32, pair: fn(u32) -> String| (0..count).map(pair).collect::<Vec<_>>().join(" ");
-    let mut rows = Vec::new();
-    for (what, keys, command, rest) in [
-        ("100-byte string", KEYS, "SET", "x".repeat(100)),
-        ("hash with 10 fields", KEYS / 5, "HSET", describe(10, |at| format!("field:{at} value:{at:010}"))),
-        (
-            "sorted set with 100 members",
-            KEYS / 50,
-            "ZADD",
-            describe(100, |at| format!("{} member:{at:04}", at * 1_009)),
-        ),
-    ] {
-        let bytes = |kind| {
-            let server = BenchServer::start(kind, false, &[])?;
-            let empty = server.resident_bytes();
-            server.fill(keys, command, &rest)?;
-            Ok::<f64, String>((server.resident_bytes() - empty) / keys as f64)
-        };
-        let (ours, valkey) = (bytes(ServerKind::Ours)?, bytes(VALKEY)?);
-        rows.push(ReportRow {
-            what: format!("{what}, {keys} keys"),
-            ours: format!("{ours:.0} bytes"),
-            peer: format!("{valkey:.0} bytes"),
-            figure: ours / valkey,
-            goal: Goal::AtMost(0.9),
-        });
-    }
-    let how = "Resident memory, minus the baseline of an empty server. Keys and field values are 16 \
-               bytes, field names 7 bytes, and members 11 bytes. Scores are integers.";
-    Ok(ReportSection::new("Memory per key", "Valkey 9.1", how, rows))
 }

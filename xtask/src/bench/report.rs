@@ -23,9 +23,9 @@ are measured in alternating rounds on the same machine.
 - All measurements are medians unless noted otherwise.
 
 `cargo xtask bench` reruns every benchmark and regenerates this page. To update only some tables,
-pass their names: `node`, `encryption`, `documents`, `service`, `sheets`, `storage`, `window`,
-`failover`, `losses`, `jobs`, `moving`, `publish`. `--short` runs a single round and leaves this
-page unchanged.
+pass their names: `node`, `memory`, `large`, `encryption`, `documents`, `service`, `sheets`,
+`storage`, `window`, `failover`, `losses`, `jobs`, `moving`, `publish`. `--short` runs a single
+round and leaves this page unchanged.
 ";
 
 /// The goal for a measurement.

@@ -79,6 +79,19 @@ impl BenchServer {
         pages * rustix::param::page_size() as f64
     }
 
+    /// The highest resident memory since startup or [`BenchServer::reset_peak`], in bytes.
+    pub(super) fn peak_bytes(&self) -> f64 {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.process.pid())).unwrap_or_default();
+        let kilobytes = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1);
+        kilobytes.and_then(|number| number.parse().ok()).unwrap_or(0.0) * 1_024.0
+    }
+
+    /// Resets the peak to the current resident memory.
+    pub(super) fn reset_peak(&self) -> Result<(), String> {
+        let path = format!("/proc/{}/clear_refs", self.process.pid());
+        fs::write(&path, "5").map_err(|error| format!("{path}: {error}"))
+    }
+
     /// Runs a command on each of the keys `key:000000000000`, `key:000000000001` and so on (16 bytes each).
     /// `rest` holds the space-separated arguments after the key.
     pub(super) fn fill(&self, keys: usize, command: &str, rest: &str) -> Result<(), String> {
@@ -89,8 +102,8 @@ impl BenchServer {
         let mut replies = BufReader::new(stream.try_clone().map_err(failed)?).lines();
         let mut writer = stream;
         let bulk = |word: &str| format!("${}\r\n{word}\r\n", word.len());
-        let head = format!("*{}\r\n{}", 2 + rest.split(' ').count(), bulk(command));
-        let tail: String = rest.split(' ').map(bulk).collect();
+        let head = format!("*{}\r\n{}", 2 + rest.split_whitespace().count(), bulk(command));
+        let tail: String = rest.split_whitespace().map(bulk).collect();
         for start in (0..keys).step_by(BATCH) {
             let batch = start..keys.min(start + BATCH);
             let requests: String =
