@@ -136,7 +136,7 @@ impl App {
                 let hint = match self.server.base_url() {
                     Some(_) => {
                         tr("It will be removed for everyone, and its links will stop working. You can \
-                         restore it from the trash for 30 days.")
+                         restore it from the trash for a limited time.")
                     }
                     None => tr("This document will be deleted for everyone. This can’t be undone."),
                 };

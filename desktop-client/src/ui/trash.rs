@@ -21,7 +21,9 @@ struct Trash(Rows);
 pub fn open(around: (&adw::ApplicationWindow, Api)) {
     let page = adw::PreferencesPage::new();
     let rows = Rows::add_to(&page, "");
-    rows.0.set_description(Some(tr("Items in the trash are deleted forever after 30 days.")));
+    let hint = tr("Items in the trash count toward storage, and are deleted forever after a period set by \
+                   your administrator.");
+    rows.0.set_description(Some(hint));
     Panel::open(around, tr("Trash"), (660, 480), &page, Trash(rows)).run(async |panel| panel.read().await);
 }
 

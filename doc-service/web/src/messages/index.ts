@@ -72,7 +72,7 @@ export const messages = {
   delete: tr('Delete'),
   deleteQuestion: (title: string) => tr('Delete “{title}”?', { title }),
   deleteHint: tr(
-    'It will be removed for everyone, and its links will stop working. You can restore it from the trash for 30 days.',
+    'It will be removed for everyone, and its links will stop working. You can restore it from the trash for a limited time.',
   ),
   download: tr('Download'),
   downloadAs: (format: string) => tr('Download as {format}', { format }),

@@ -37,7 +37,7 @@ export const team = {
   },
   trash: {
     title: tr('Trash'),
-    hint: tr('Items in the trash are deleted forever after 30 days.'),
+    hint: tr('Items in the trash count toward storage, and are deleted forever after a period set by your administrator.'),
     empty: tr('The trash is empty.'),
     restore: tr('Restore'),
     isInTrash: (title: string) => tr('“{title}” is in the trash', { title }),
