@@ -37,6 +37,7 @@ use crate::store::catalog::{CatalogError, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
 use crate::store::history::erasure::REVOKED;
+use crate::store::history::store::Store;
 use crate::store::history::{DOCUMENTS, HistoryStore, digest, history_dir, last_missing, trash};
 use crate::store::memory::run_or_offload;
 
@@ -162,11 +163,14 @@ async fn save_objects(
     };
     let expected: BTreeSet<String> =
         archive.faults.record("the list of objects", read_inventory().await).into_iter().flatten().collect();
+    // The directories with an object that was deleted after it was listed.
+    let mut vanished = BTreeSet::new();
     // The trash comes first, because a trash entry is written after the history that it refers to.
     for folder in [trash::FOLDER, DOCUMENTS, REVOKED, audit::FOLDER] {
         let listed = archive.faults.record("the object store", store.list_with_details(folder).await);
         for (name, size, time) in listed.unwrap_or_default() {
-            let (name, digest) = (format!("{folder}/{name}"), time ^ size.rotate_left(40));
+            let name = format!("{folder}/{name}");
+            let digest = object_digest(size, time);
             if let Some(held) = previous.remove(&name).filter(|(known, _)| *known == digest) {
                 archive.names.insert(format!("{OBJECTS}{name}"));
                 archive.chain.objects.insert(name.clone(), held);
@@ -175,6 +179,7 @@ async fn save_objects(
                 }
             }
             let Some(bytes) = archive.faults.record(&name, store.get(&name).await).flatten() else {
+                vanished.extend(name.rsplit_once('/').map(|(directory, _)| directory.to_owned()));
                 continue;
             };
             archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
@@ -187,6 +192,10 @@ async fn save_objects(
                 archive.histories.push(ExpectedHistory { id, created, end, archived: None, trash_entry });
             }
         }
+    }
+    // Expiry writes the parts that replace an object before it deletes the object.
+    for directory in vanished.iter().filter(|directory| directory.starts_with(DOCUMENTS)) {
+        archive.add_new_objects(store, directory).await?;
     }
     // If an unchanged document has lost an object, its history must be verified again.
     let lost: BTreeSet<_> = previous.keys().filter_map(|name| name.split(['/', '-']).nth(1)).collect();
@@ -202,10 +211,18 @@ async fn save_objects(
     }
     for ExpectedHistory { id, created, end, archived, trash_entry } in std::mem::take(&mut archive.histories)
     {
-        let folder = format!("{OBJECTS}{}/", history_dir(&id, created));
-        let names = archive.names.range(folder.clone()..).map_while(|name| name.strip_prefix(&folder));
-        // Writing the marker accepts all earlier losses. Otherwise, no backup could ever succeed again.
-        let is_incomplete = last_missing(names, end, archived).is_some_and(|at| at.ms >= marked_ms);
+        let directory = history_dir(&id, created);
+        let prefix = format!("{OBJECTS}{directory}/");
+        let has_gap = |names: &BTreeSet<String>| {
+            let names = names.range(prefix.clone()..).map_while(|name| name.strip_prefix(&prefix));
+            // Writing the marker accepts all earlier losses. Otherwise, no backup could ever succeed again.
+            last_missing(names, end, archived).is_some_and(|at| at.ms >= marked_ms)
+        };
+        // A listing is not atomic, so it can miss both the expired parts and those that replace them.
+        if has_gap(&archive.names) {
+            archive.add_new_objects(store, &directory).await?;
+        }
+        let is_incomplete = has_gap(&archive.names);
         let is_purged = match trash_entry.filter(|_| is_incomplete) {
             Some(name) => matches!(store.get(&name).await, Ok(None)),
             None => false,
@@ -215,6 +232,11 @@ async fn save_objects(
         }
     }
     Ok(())
+}
+
+/// Returns a number that changes when an object is written again.
+fn object_digest(size: u64, time: u64) -> u64 {
+    time ^ size.rotate_left(40)
 }
 
 /// Finds the documents in all workspaces, including those that have never been saved, and their digests.
@@ -324,6 +346,23 @@ impl Archive<'_> {
         let created = meta.created;
         self.histories.push(ExpectedHistory { id, created, end, archived: history_end, trash_entry: None });
         self.documents.push(ArchivedDocument { state, comments, ..archived });
+        Ok(())
+    }
+
+    /// Lists a directory again, and adds the objects that the backup does not have.
+    async fn add_new_objects(&mut self, store: &Store, directory: &str) -> Result<(), Failure> {
+        let listed = self.faults.record("the object store", store.list_with_details(directory).await);
+        for (name, size, time) in listed.unwrap_or_default() {
+            let name = format!("{directory}/{name}");
+            let entry = format!("{OBJECTS}{name}");
+            // An object that cannot be read has already been reported, or leaves a gap that will be.
+            if !self.names.contains(&entry)
+                && let Ok(Some(bytes)) = store.get(&name).await
+            {
+                self.add(&entry, &bytes)?;
+                self.chain.objects.insert(name, (object_digest(size, time), self.chain.earlier.len()));
+            }
+        }
         Ok(())
     }
 
