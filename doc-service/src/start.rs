@@ -26,6 +26,7 @@ use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::{Health, HealthProblem, ServiceStore};
 use crate::service::Service;
+use crate::store::history::expiry::Retention;
 use crate::store::history::store::Store;
 
 /// Time allowed for saving the last edits after the rooms close.
@@ -172,7 +173,7 @@ pub async fn run_until(
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
         never = Box::pin(run_backups(&service, machine, backups.as_ref())) => match never {},
-        never = maintain_history(&service) => match never {},
+        never = Box::pin(maintain_history(&service, settings.retention)) => match never {},
         never = Box::pin(service.directory.adopt_orphans(settings.save_every)) => match never {},
         () = renewing => {}
         never = Box::pin(redis::serve(replicas, requests)) => match never {},
@@ -304,12 +305,16 @@ fn machine_name(machine: Option<&LocalMachine>) -> String {
     machine.map_or_else(host, |machine| machine.name.clone())
 }
 
-async fn maintain_history(service: &Service) -> Infallible {
+async fn maintain_history(service: &Service, retention: Retention) -> Infallible {
     let Some(history) = &service.history else {
         tracing::warn!("version history and trash are disabled: start the service with --objects");
         return std::future::pending().await;
     };
-    history.run().await
+    tokio::select! {
+        biased;
+        never = history.run(retention.trash) => never,
+        never = service.review_histories(history, retention.history) => never,
+    }
 }
 
 /// Restarts the local node after a write failure, once its disk is writable again.

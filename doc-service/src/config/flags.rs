@@ -54,6 +54,12 @@ pub struct ServerFlags {
     #[arg(long, env = "RUSTIDOCS_KEEP_BACKUPS", value_name = "COUNT", default_value = "7")]
     #[arg(value_parser = clap::value_parser!(u16).range(2..))]
     pub keep_backups: u16,
+    /// How long to keep unnamed versions, such as 90d or 1y, and at least 1d. Named versions never expire
+    #[arg(long, env = "RUSTIDOCS_KEEP_HISTORY", value_name = "TIME", default_value = "forever")]
+    pub keep_history: String,
+    /// How long to keep deleted documents in the trash, at least 1d
+    #[arg(long, env = "RUSTIDOCS_KEEP_TRASH", value_name = "TIME", default_value = "30d")]
+    pub keep_trash: String,
     /// Snapshot interval for changed documents, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,

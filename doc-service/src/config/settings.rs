@@ -14,6 +14,7 @@ use super::invitation::Invitation;
 use super::{AuthSettings, EndpointFlags, ServerFlags, StorageFlags};
 use crate::runtime::bad_settings::SettingsError;
 use crate::runtime::log::LogFormat;
+use crate::store::history::expiry::Retention;
 use crate::store::history::store::StoreAddress;
 
 /// Service settings.
@@ -31,6 +32,8 @@ pub struct ServerSettings {
     pub machine: MachineSettings,
     /// The object store for versions and the trash. If `None`, both features are disabled.
     pub objects: Option<StoreAddress>,
+    /// How long versions and deleted documents are kept, 1 day to 100 years.
+    pub retention: Retention,
     /// Scheduled backups, if enabled.
     pub backups: Option<BackupSettings>,
     /// Cluster addresses and credentials. Empty if the service runs its own node.
@@ -96,6 +99,8 @@ const CLUSTER: &str = "redis://127.0.0.1:7000";
 const SAVE_EVERY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(3_600));
 const BACKUP_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(31 * 86_400));
 const IDLE_AFTER: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(86_400));
+/// The minimum rejects `6m`, which means minutes and not months.
+const RETENTION: (Duration, Duration) = (Duration::from_secs(86_400), Duration::from_secs(36_525 * 86_400));
 
 impl ServerSettings {
     /// Validates the command line values.
@@ -114,10 +119,16 @@ impl ServerSettings {
         let auth = AuthSettings::new(flags.auth, listen, data.as_deref())?;
         let every = parse_duration("--backup-every", &flags.backup_every, BACKUP_EVERY)?;
         let keep = flags.keep_backups.into();
+        let history = match flags.keep_history.as_str() {
+            "forever" => None,
+            time => Some(parse_duration("--keep-history", time, RETENTION)?),
+        };
+        let trash = parse_duration("--keep-trash", &flags.keep_trash, RETENTION)?;
         Ok(ServerSettings {
             listen,
             tls,
             objects: objects.or_else(|| data.as_deref().map(object_store_for)),
+            retention: Retention { history, trash },
             backups: flags.backups.map(|destination| BackupSettings { destination, every, keep }),
             index: flags.index.or_else(|| data.as_ref().map(|data| data.join(INDEX_FOLDER))),
             data,
@@ -277,6 +288,15 @@ mod tests {
     }
 
     #[test]
+    fn history_expires_only_if_a_retention_period_is_set() {
+        let days = |count: u64| Duration::from_secs(count * 86_400);
+        assert_eq!(settings("").unwrap().retention, Retention { history: None, trash: days(30) });
+        assert_eq!(settings("").unwrap().retention, Retention::default());
+        let retention = settings("--keep-history 90d --keep-trash 1w").unwrap().retention;
+        assert_eq!(retention, Retention { history: Some(days(90)), trash: days(7) });
+    }
+
+    #[test]
     fn multiple_urls_are_treated_as_nodes_of_one_cluster() {
         let settings =
             settings("--cluster redis://ana:w%3Ard@10.0.0.1:7001 --cluster redis://db/ --save-every 250ms")
@@ -324,6 +344,8 @@ mod tests {
             "--save-every 0ms",
             "--save-every 99999999999999999h",
             "--idle-after 25h",
+            "--keep-history 6m",
+            "--keep-trash 0d",
             "--memory 2",
             "--memory 15M",
             "--memory 1.5G",

@@ -2,8 +2,10 @@
 //!
 //! - `sharing`: changes who has access to documents and folders. `inbox`: notifies members.
 //! - `upkeep`: background work for revocations, budgets and the audit log.
+//! - `retention`: background work that expires old versions and counts the rest.
 
 mod inbox;
+mod retention;
 mod sharing;
 mod upkeep;
 
@@ -232,12 +234,13 @@ impl Service {
     /// if the cluster request fails.
     pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
         let meta = self.info(id).await?;
+        let mut trashed = None;
         if let Some(history) = &self.history {
             // Text that was just written with `SET` is not in the log yet. Logging it fails if the cluster is
             // full, but the deletion must still succeed.
             let _ = external_write::ingest(self.directory.context(), id).await;
             Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
-            history.put_in_trash(&meta, by.author(), now_ms()).await?;
+            trashed = Some(history.put_in_trash(&meta, by.author(), now_ms()).await?);
         } else {
             catalog::delete_subdocuments(&self.client, None, &meta).await?;
         }
@@ -250,6 +253,11 @@ impl Service {
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;
         self.auth.audit.record(by, AuditAction::Deleted, Some(id), meta.title).await;
+        if let Some((history, trashed)) = self.history.as_ref().zip(trashed)
+            && let Err(error) = history.count_trashed(&trashed).await
+        {
+            tracing::warn!(%error, "failed to count a deleted document's storage; retrying later");
+        }
         Ok(())
     }
 

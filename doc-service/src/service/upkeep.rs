@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout, timeout_at};
 
@@ -16,6 +17,7 @@ use crate::store::audit;
 use crate::store::budgets::StorageReservation;
 use crate::store::catalog::{CatalogError, Meta};
 use crate::store::history::erasure::REVOKED;
+use crate::store::history::usage::trash_bytes;
 
 /// Interval for loading the revocations that other services have recorded.
 const REVOCATIONS_LOAD_INTERVAL: Duration = Duration::from_secs(60);
@@ -76,9 +78,17 @@ impl Service {
     ///
     /// Fails if a cluster request fails.
     pub async fn count_storage(&self, owner: &str) -> Result<u64, CatalogError> {
-        let stored = self.finder.stored_bytes(&[owner.to_owned()]).await?.pop().unwrap_or(0);
-        self.memory.owners.get(owner).stored.store(stored, Ordering::Relaxed);
-        Ok(stored)
+        self.count_storage_of_all(&[owner.to_owned()]).await?;
+        Ok(self.memory.owners.get(owner).stored.load(Ordering::Relaxed))
+    }
+
+    async fn count_storage_of_all(&self, owners: &[String]) -> Result<(), CatalogError> {
+        let documents = self.finder.stored_bytes(owners).await?;
+        let trash = try_join_all(owners.iter().map(|owner| trash_bytes(&self.client, owner))).await?;
+        for ((owner, documents), trash) in owners.iter().zip(documents).zip(trash) {
+            self.memory.owners.get(owner).stored.store(documents.saturating_add(trash), Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     /// Reads the members' budgets, and returns their ids.
@@ -102,9 +112,7 @@ impl Service {
                 let members = self.load_budgets().await?;
                 is_upgraded = is_upgraded || self.catalog.upgrade_documents().await.is_ok();
                 if !members.is_empty() {
-                    for (id, stored) in members.iter().zip(self.finder.stored_bytes(&members).await?) {
-                        self.memory.owners.get(id).stored.store(stored, Ordering::Relaxed);
-                    }
+                    self.count_storage_of_all(&members).await?;
                 }
                 Ok::<_, CatalogError>(())
             };

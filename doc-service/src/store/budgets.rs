@@ -21,7 +21,7 @@ pub struct OwnerUsage {
     pub budget: Mutex<Budget>,
     /// Memory for open documents.
     pub memory: AtomicUsize,
-    /// The most recently counted size of all documents.
+    /// The most recently counted size of all documents, their histories and the trash.
     pub stored: AtomicU64,
     incoming: AtomicU64,
 }

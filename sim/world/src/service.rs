@@ -43,6 +43,7 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
 fn settings(world: &World) -> ServerSettings {
     ServerSettings {
         objects: None,
+        retention: Default::default(),
         backups: None,
         tls: None,
         listen: ([0, 0, 0, 0], SERVICE_PORT).into(),

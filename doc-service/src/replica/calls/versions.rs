@@ -136,5 +136,8 @@ pub async fn undelete(
     Comments::for_document(&service.client, &meta.id).restore_from_trash(history, &meta).await?;
     // If this fails, the entry is no longer listed and eventually expires.
     let _ = history.remove_from_trash(trashed).await;
+    if let Err(error) = history.count_history(&meta).await {
+        tracing::warn!(%error, "failed to count a restored document's history; retrying later");
+    }
     Ok(meta)
 }

@@ -14,11 +14,13 @@
 //! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
 //!   that are listed as versions.
 //! - [`trash`]: deleted documents. [`erasure`]: erases their residual data.
+//! - [`expiry`]: deletes old versions. [`usage`]: what history and trash add to storage budgets.
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
 pub mod archive;
 mod copies;
 pub mod erasure;
+pub mod expiry;
 pub mod identity;
 mod images;
 pub mod inventory;
@@ -30,6 +32,7 @@ pub mod store;
 pub mod timeline;
 pub mod trash;
 mod upload;
+pub mod usage;
 pub mod versions;
 
 use std::collections::BTreeSet;

@@ -17,7 +17,7 @@ use crate::store::catalog::CatalogError;
 /// How much older than a version a state must be to guarantee that it contains no later edits, in
 /// milliseconds. A state may include edits beyond its recorded position, because the room keeps running
 /// during a save.
-const SETTLED_MS: u64 = 60_000;
+pub(super) const SETTLED_MS: u64 = 60_000;
 
 /// Number of parts read concurrently.
 const READS_AT_ONCE: usize = 16;
@@ -29,7 +29,7 @@ pub struct Timeline<'h> {
     pub(super) folder: String,
     /// The parts that were read from the cluster.
     pub(super) recent: HistoryParts,
-    parts: BTreeSet<HistoryPart>,
+    pub(super) parts: BTreeSet<HistoryPart>,
     /// The position of the last entry.
     pub end: LogId,
 }
@@ -99,6 +99,10 @@ impl Timeline<'_> {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn content(&self, at: LogId) -> Result<Option<CatchUp>, CatalogError> {
+        if self.parts.contains(&HistoryPart::NamedState(at)) {
+            let state = StoredState { covers: at, update: self.read(HistoryPart::NamedState(at)).await? };
+            return Ok(Some(CatchUp { state: Some(state), entries: Vec::new(), position: at }));
+        }
         let Some(start) = self.replay_start_for(at) else {
             return if self.has_edits_at(at) { Err(missing_history_error()) } else { Ok(None) };
         };
@@ -114,6 +118,9 @@ impl Timeline<'_> {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn read_range(&self, since: LogId, until: LogId) -> Result<CatchUp, CatalogError> {
+        if self.parts.contains(&HistoryPart::NamedState(since)) && self.replay_start_for(since).is_none() {
+            return self.replay(since, until).await;
+        }
         let first =
             self.edits().map(|(from, _)| from).chain(self.segment_starts()).min().unwrap_or(LogId::START);
         let start =
@@ -132,11 +139,12 @@ impl Timeline<'_> {
         settled.last().into_iter().chain(&recent).find(|start| self.is_contiguous(**start, at)).copied()
     }
 
-    /// Returns the document with all of its edits, including edits that exist only in the latest state.
-    pub(super) async fn last_content(&self) -> Result<CatchUp, CatalogError> {
-        let start = self.states().filter(|start| *start <= self.end).max().unwrap_or(LogId::START);
-        if self.is_contiguous(start, self.end) {
-            self.replay(start, self.end).await
+    /// Returns the document with all of its edits up to a position, including edits that exist only in the
+    /// latest state before it.
+    pub(super) async fn latest_content(&self, at: LogId) -> Result<CatchUp, CatalogError> {
+        let start = self.states().filter(|start| *start <= at).max().unwrap_or(LogId::START);
+        if self.is_contiguous(start, at) {
+            self.replay(start, at).await
         } else {
             Err(missing_history_error())
         }
@@ -155,10 +163,10 @@ impl Timeline<'_> {
                 return Err(CatalogError::TooBig(bytes));
             }
         }
-        let state = if self.parts.contains(&HistoryPart::State(start)) {
-            Some(StoredState { covers: start, update: self.read(HistoryPart::State(start)).await? })
-        } else {
-            None
+        let states = [HistoryPart::State(start), HistoryPart::NamedState(start)];
+        let state = match states.into_iter().find(|part| self.parts.contains(part)) {
+            Some(part) => Some(StoredState { covers: start, update: self.read(part).await? }),
+            None => None,
         };
         Ok(CatchUp { state, entries: entries.into_values().collect(), position: at })
     }
@@ -174,6 +182,16 @@ impl Timeline<'_> {
     /// and after each gap.
     pub(super) fn segment_starts(&self) -> Vec<LogId> {
         self.states().filter(|at| !self.has_edits_at(*at)).collect()
+    }
+
+    /// Returns the sorted positions of the named versions that are stored apart from their edits.
+    pub(super) fn preserved_versions(&self) -> impl DoubleEndedIterator<Item = LogId> {
+        self.parts.iter().filter_map(|part| if let HistoryPart::Name(at) = part { Some(*at) } else { None })
+    }
+
+    /// Returns the marker entry of one of the [`Self::preserved_versions`].
+    pub(super) async fn marker_entry(&self, at: LogId) -> Result<LogEntry, CatalogError> {
+        part::decode(&self.read(HistoryPart::Name(at)).await?)?.pop().ok_or_else(missing_history_error)
     }
 
     fn has_edits_at(&self, at: LogId) -> bool {
@@ -203,6 +221,6 @@ impl Timeline<'_> {
     }
 }
 
-fn missing_history_error() -> CatalogError {
+pub(super) fn missing_history_error() -> CatalogError {
     CatalogError::Damaged("a history segment is missing from the object store".to_owned())
 }

@@ -12,7 +12,7 @@ use rustidocs_document::users::Author;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::CatchUp;
 use rustidocs_runtime::time::Duration;
-use shared::limits::{TRASH_CLOCK_SPEED_MAX, TRASH_DAYS};
+use shared::limits::TRASH_CLOCK_SPEED_MAX;
 use shared::names::DocumentId;
 
 use super::upload::HistoryParts;
@@ -25,8 +25,6 @@ pub const FOLDER: &str = "trash";
 
 /// The key that holds the trash clock, in Unix milliseconds.
 const CLOCK_KEY: &str = "docs:trash-clock";
-
-const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 
 /// Returns the metadata for a restored document.
 ///
@@ -51,7 +49,7 @@ pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, Cat
     })
 }
 
-fn object_name(trashed: &TrashedDocument) -> String {
+pub(super) fn object_name(trashed: &TrashedDocument) -> String {
     format!("{FOLDER}/{}", entry_name(trashed))
 }
 
@@ -67,7 +65,12 @@ impl HistoryStore {
     /// # Errors
     ///
     /// Fails if the cluster or the store is unavailable.
-    pub async fn put_in_trash(&self, meta: &Meta, by: Author, now_ms: u64) -> Result<(), CatalogError> {
+    pub async fn put_in_trash(
+        &self,
+        meta: &Meta,
+        by: Author,
+        now_ms: u64,
+    ) -> Result<TrashedDocument, CatalogError> {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
         let Meta { id, kind, title, workspace, folder, charged_to, created, keep_deleted, .. } = meta.clone();
@@ -95,7 +98,8 @@ impl HistoryStore {
             keep_deleted,
             version,
         };
-        self.store.put(&object_name(&trashed), trashed.to_stored().to_string().into()).await
+        self.store.put(&object_name(&trashed), trashed.to_stored().to_string().into()).await?;
+        Ok(trashed)
     }
 
     /// Lists the trashed documents that match `is_wanted`, most recently deleted first, optionally filtered
@@ -158,7 +162,7 @@ impl HistoryStore {
         let end = trashed.version.parse().map_err(CatalogError::corrupt)?;
         let timeline =
             self.build_timeline(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
-        timeline.last_content().await
+        timeline.latest_content(end).await
     }
 
     /// Removes a document from the trash. Unless it was restored, its history and subdocuments are deleted.
@@ -176,7 +180,9 @@ impl HistoryStore {
             }
             self.delete_history(&trashed.id, trashed.created).await?;
         }
-        self.store.delete(&object_name(trashed)).await
+        self.store.delete(&object_name(trashed)).await?;
+        self.release_trashed(trashed).await;
+        Ok(())
     }
 
     /// Deletes a document's versions and images, and requests the erasure of its data from the nodes' files.
@@ -189,10 +195,17 @@ impl HistoryStore {
         Ok(())
     }
 
-    /// Deletes expired documents from the trash. `elapsed` is the running time since the previous sweep.
-    pub(super) async fn sweep(&self, now_ms: u64, elapsed: Duration) -> Result<(), CatalogError> {
+    /// Deletes the documents that have been in the trash for longer than `kept`. `elapsed` is the running
+    /// time since the previous sweep.
+    pub(super) async fn sweep(
+        &self,
+        now_ms: u64,
+        elapsed: Duration,
+        kept: Duration,
+    ) -> Result<(), CatalogError> {
+        let kept_ms = kept.as_millis() as u64;
         let expired = |name: &str, at_ms: u64| {
-            name.split_once('-')?.0.parse().ok().filter(|deleted| *deleted < at_ms.saturating_sub(KEPT_MS))
+            name.split_once('-')?.0.parse().ok().filter(|deleted| *deleted < at_ms.saturating_sub(kept_ms))
         };
         let names = self.store.list(FOLDER).await?;
         // The oldest entry proves that its time has passed, in case the trash clock is missing or far behind.
@@ -219,7 +232,7 @@ impl HistoryStore {
     }
 
     /// Returns `None` before the first sweep, or if the key is corrupt.
-    pub(in crate::store) async fn trash_clock(&self) -> Result<Option<u64>, CatalogError> {
+    pub(crate) async fn trash_clock(&self) -> Result<Option<u64>, CatalogError> {
         match self.client.call(Command::new("GET").key(CLOCK_KEY)).await {
             Err(error) if error.is_corruption() => Ok(None),
             time => Ok(time?.as_str().and_then(|time| time.parse().ok())),
@@ -241,11 +254,24 @@ impl HistoryStore {
         }
     }
 
+    /// Returns true if a document is neither in the cluster nor in the trash.
+    pub(super) async fn is_purged(&self, meta: &Meta) -> Result<bool, CatalogError> {
+        let created = meta.created;
+        // The second lookup finds a document that was restored after the first.
+        Ok(!self.is_live(&meta.id, created).await?
+            && self.list_trash(Some(&meta.id), |trashed| trashed.created == created).await?.is_empty()
+            && !self.is_live(&meta.id, created).await?)
+    }
+
     /// Returns true if the trashed document exists in the cluster, because it was restored or its deletion
     /// failed.
     async fn exists_in_cluster(&self, trashed: &TrashedDocument) -> Result<bool, CatalogError> {
-        let found = Catalog::new(self.client.clone()).find(&restored_meta(trashed, 0)?.id).await?;
-        Ok(matches!(found, MetaLookup::Document(meta) if meta.created == trashed.created))
+        self.is_live(&restored_meta(trashed, 0)?.id, trashed.created).await
+    }
+
+    async fn is_live(&self, id: &DocumentId, created: u64) -> Result<bool, CatalogError> {
+        let found = Catalog::new(self.client.clone()).find(id).await?;
+        Ok(matches!(found, MetaLookup::Document(meta) if meta.created == created))
     }
 }
 
@@ -259,8 +285,10 @@ mod tests {
     use super::super::store::{Store, StoreAddress};
     use super::*;
 
+    const KEPT_MS: u64 = 7 * 24 * 3_600_000;
+
     #[tokio::test]
-    async fn history_of_deleted_documents_is_purged_after_thirty_days() {
+    async fn history_of_deleted_documents_is_purged_after_the_retention_period() {
         let temporary = TestDir::new("trash");
         let node = TestNode::start_redis(temporary.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
@@ -273,13 +301,13 @@ mod tests {
             history.put_in_trash(meta, Author::default(), 5).await.unwrap();
         }
         catalog.delete(&gone.id, &gone.workspace).await.unwrap();
-        let [minute, month] = [60_000, KEPT_MS].map(Duration::from_millis);
-        // A jump of the wall clock purges nothing, and neither does the last millisecond of the thirty days.
-        history.sweep(2 * KEPT_MS, minute).await.unwrap();
-        history.sweep(5 + KEPT_MS, month).await.unwrap();
+        let [minute, week] = [60_000, KEPT_MS].map(Duration::from_millis);
+        // A jump of the wall clock purges nothing, and neither does the last millisecond of the week.
+        history.sweep(2 * KEPT_MS, minute, week).await.unwrap();
+        history.sweep(5 + KEPT_MS, week, week).await.unwrap();
         let listed = history.list_trash(None, |_| true).await.unwrap();
         assert_eq!(listed.iter().map(|it| &it.id).collect::<Vec<_>>(), ["gone"]);
-        history.sweep(6 + KEPT_MS, minute).await.unwrap();
+        history.sweep(6 + KEPT_MS, minute, week).await.unwrap();
         for (folder, count) in
             [(FOLDER.to_owned(), 0), (history_dir("gone", 1), 0), (history_dir("alive", 1), 1)]
         {
@@ -287,7 +315,7 @@ mod tests {
         }
         history.put_in_trash(&alive, Author::default(), 0).await.unwrap();
         catalog.delete(&alive.id, &alive.workspace).await.unwrap();
-        history.sweep(7 + KEPT_MS, minute).await.unwrap();
+        history.sweep(7 + KEPT_MS, minute, week).await.unwrap();
         let listed = history.list_trash(None, |_| true).await.unwrap();
         assert_eq!(listed.len(), 1, "a document deleted while the clock was behind should be kept");
     }

@@ -38,16 +38,17 @@ impl HistoryStore {
     }
 
     /// Uploads pending parts, verifies recent uploads and purges expired trash until the future is dropped.
-    pub async fn run(&self) -> Infallible {
-        let Some(copies) = &self.store.copies else { return self.upload_and_sweep().await };
+    /// Deleted documents expire after the time `trash_kept`.
+    pub async fn run(&self, trash_kept: Duration) -> Infallible {
+        let Some(copies) = &self.store.copies else { return self.upload_and_sweep(trash_kept).await };
         tokio::select! {
             biased;
-            never = self.upload_and_sweep() => never,
+            never = self.upload_and_sweep(trash_kept) => never,
             never = copies.run(&self.store) => never,
         }
     }
 
-    async fn upload_and_sweep(&self) -> Infallible {
+    async fn upload_and_sweep(&self, trash_kept: Duration) -> Infallible {
         let (mut sweep_at, mut swept_at, mut round) = (Instant::now(), Instant::now(), BTreeSet::new());
         loop {
             // A failed upload is deferred to the next round, so that it cannot starve other documents.
@@ -65,7 +66,7 @@ impl HistoryStore {
                     sweep_at = Instant::now() + SWEEP_EVERY;
                     let elapsed = std::mem::replace(&mut swept_at, Instant::now()).elapsed();
                     let attached = self.attach().await;
-                    attached.and(self.sweep(now_ms(), elapsed).await).and(self.erase().await)
+                    attached.and(self.sweep(now_ms(), elapsed, trash_kept).await).and(self.erase().await)
                 }
             };
             match done {
@@ -98,14 +99,12 @@ impl HistoryStore {
         let mut runs: Vec<(LogId, LogId, Vec<LogEntry>)> = Vec::new();
         for (part, bytes) in parts {
             match (*part, runs.last_mut()) {
-                (HistoryPart::State(_), _) => {
-                    self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?
-                }
                 (HistoryPart::Edits { from, to }, Some((_, end, entries))) if *end == from => {
                     *end = to;
                     entries.extend(part::decode(bytes)?);
                 }
                 (HistoryPart::Edits { from, to }, _) => runs.push((from, to, part::decode(bytes)?)),
+                _ => self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?,
             }
         }
         for (from, to, entries) in runs {
@@ -115,13 +114,21 @@ impl HistoryStore {
         Ok(())
     }
 
-    async fn upload(&self, id: &DocumentId) -> Result<(), CatalogError> {
+    /// Moves a document's pending parts to the store.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster or the store is unavailable, or a part is corrupt.
+    pub async fn upload(&self, id: &DocumentId) -> Result<(), CatalogError> {
         let (MetaLookup::Document(meta), parts) = self.pending_parts(id).await? else { return Ok(()) };
         if !parts.is_empty() {
             self.put_all(&history_dir(id.as_str(), meta.created), &parts).await?;
             let names = parts.keys().map(HistoryPart::to_string);
             let forget = names.fold(Command::new("HDEL").key(id.history_key()), Command::arg);
             self.client.call(forget.idempotent()).await?;
+            if let Err(error) = self.count_history(&meta).await {
+                tracing::debug!(document = %id, %error, "failed to count a document's history");
+            }
         }
         Ok(())
     }

@@ -123,6 +123,11 @@ impl Timeline<'_> {
             steps.extend(
                 starts.map(|id| (*id, EntrySummary { id: *id, author: None, impact: Impact::Start })),
             );
+            let preserved = self.preserved_versions().filter(|at| *at >= oldest && is_wanted(*at));
+            for at in preserved.rev().take(limit).collect::<Vec<_>>() {
+                let entry = self.marker_entry(at).await?;
+                steps.extend(EntrySummary::from_entry(kind, &entry).map(|step| (at, step)));
+            }
             let mut versions = select(steps.values(), now_ms);
             versions.retain(|version| version.revision.parse().is_ok_and(is_wanted));
             // The oldest version may be missing authors unless everything was read.

@@ -28,6 +28,7 @@ use super::links::linked_paths;
 use super::tags::{self, Tag};
 use crate::auth::scope::root_document;
 use crate::store::catalog::{CatalogError, Meta};
+use crate::store::history::usage::history_bytes;
 use crate::store::memory::run_or_offload;
 
 /// How long a request waits for the index.
@@ -348,7 +349,11 @@ impl State {
         let payer = root.as_ref().unwrap_or(&meta).budget_holder().unwrap_or_default();
         let version =
             hash(&serde_json::to_vec(&meta).unwrap_or_default()) << 1 | u64::from(meta.modified < time);
-        let bytes = meta.stored_bytes.saturating_add(DOCUMENT_OVERHEAD_BYTES);
+        let mut bytes = meta.stored_bytes.saturating_add(DOCUMENT_OVERHEAD_BYTES);
+        // Budgets are summed from the list index only.
+        if !self.has_text && !payer.is_empty() {
+            bytes = bytes.saturating_add(history_bytes(&self.client, &meta.id).await?);
+        }
         let attributes =
             Attributes { time, created: meta.created, version, payer: hash(payer.as_bytes()), bytes };
         let title = if self.has_text { normalize(&meta.title) } else { String::new() };

@@ -172,7 +172,7 @@ impl DocumentFinder {
         Ok(metas.into_iter().map(|meta| self.auth.revocations.restrict(meta)).collect())
     }
 
-    /// Returns the stored bytes that count toward the budget of each of these members.
+    /// Returns the size of each member's documents and their histories, in bytes. The trash is not included.
     ///
     /// # Errors
     ///

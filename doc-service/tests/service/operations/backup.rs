@@ -108,6 +108,8 @@ fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
     let named = ana.name_version(&same, "First");
     ana.append(&same, " two");
     [&gone, &trashed].iter().for_each(|id| _ = ana.request(&format!("DELETE /documents/{id}"), NULL));
+    // Uploading the history that a shutdown leaves in the cluster would count as a change.
+    super::retention::restart_and_review(&mut old.service, &[]);
     old.service.terminate();
     // Keys that expire during the test would count as changes.
     let mut wire = old.cluster.node(old.cluster.owner_of(&same)).connect();

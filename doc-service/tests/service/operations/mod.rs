@@ -6,5 +6,6 @@ mod health;
 mod machines;
 mod memory;
 mod outgoing_proxy;
+mod retention;
 mod standalone;
 mod upgrade;

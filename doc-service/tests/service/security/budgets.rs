@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use rustidocs_runtime::testing::service::full_path;
 use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
+use sha1::{Digest, Sha1};
 
 use crate::support::http::send;
 use crate::support::team::{TestUser, start_fixture};
@@ -100,6 +101,42 @@ async fn imports_and_edits_stay_within_the_owners_storage_and_memory() {
     assert_eq!(guest.status(&format!("POST /documents/{id}/commands"), json!({ "commands": large })), 413);
     guest.append(&id, " and more");
     assert_eq!(ben.read(&id), "text and more");
+}
+
+#[test]
+fn history_and_trash_use_the_storage_budget_until_they_are_deleted_forever() {
+    let (stage, root) = start_fixture(&[]);
+    let eve = root.add_member("Eve", "write");
+    let usage = || root.get(&format!("/members/{}/usage", eve.id))["storage_bytes"].as_u64().unwrap();
+    let notes = eve.create_text("Notes", "one");
+
+    // This text takes more than 1 MiB even when it is compressed.
+    let hash = |number: u32| format!("{:x}\n", Sha1::digest(number.to_be_bytes()));
+    let text: String = (0..55_000).map(hash).collect();
+    let draft = eve.create_text("Draft", "two");
+    eve.append(&draft, &text);
+    let read_size = |field: &str| {
+        let key = format!("doc:{{{draft}}}:meta");
+        let size = stage.cluster.node(stage.cluster.owner_of(&key)).connect().call(&["HGET", &key, field]);
+        size.as_str().map_or(0, |size| size.parse::<u64>().unwrap())
+    };
+    wait::until("the history is counted", || {
+        let content = read_size("bytes") + read_size("snapshot_bytes");
+        read_size("history_bytes") > 1 << 20 && usage() > content + (1 << 20)
+    });
+    set_budget(&root, &eve, "storage_mib", 1);
+    let create = || eve.try_request("POST /documents", json!({ "kind": "text" }));
+    assert!(create().error().contains("storage budget"));
+
+    eve.request(&format!("DELETE /documents/{draft}"), NULL);
+    assert!(usage() > 1 << 20);
+    let append = json!({ "commands": [{ "do": "append", "text": " rejected" }] });
+    assert_eq!(eve.status(&format!("POST /documents/{notes}/commands"), append), 413);
+
+    eve.request(&format!("DELETE /trash/{draft}"), NULL);
+    eve.append(&notes, " more");
+    assert_eq!(eve.read(&notes), "one more");
+    assert_eq!(create().status, 201);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -86,6 +86,10 @@ pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> Ht
     let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
     history.remove_from_trash(&trashed).await?;
     service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
+    // The owner can edit again at once, instead of after the next periodic count.
+    if let Some(owner) = restored_meta(&trashed, 0)?.budget_holder() {
+        let _ = service.count_storage(owner).await;
+    }
     // If this fails, the next cleanup pass retries it.
     task::spawn(async move { service.history.as_ref()?.erase().await.ok() });
     Ok(StatusCode::NO_CONTENT)
