@@ -135,11 +135,7 @@ pub fn check_slot_with_owner(
         Ownership::Importing { from: None } => {
             Err(CommandError::from_static("CLUSTERDOWN Hash slot not served"))
         }
-        Ownership::Other(_)
-            if client.readonly && is_allowed_on_replica(flags) && view.replicates_slot(slot) =>
-        {
-            Ok(())
-        }
+        Ownership::Other(_) if is_allowed_on_replica(flags, client) && view.replicates_slot(slot) => Ok(()),
         Ownership::Other(address) => Err(CommandError::Moved(slot, address)),
         Ownership::Unassigned => Err(CommandError::from_static("CLUSTERDOWN Hash slot not served")),
         Ownership::InTransfer => Err(CommandError::InTransfer(slot)),
@@ -153,10 +149,10 @@ pub fn check_slot_with_owner(
     }
 }
 
-/// Returns true for reads, SSUBSCRIBE and SUNSUBSCRIBE.
-fn is_allowed_on_replica(flags: u32) -> bool {
+/// Returns true for SSUBSCRIBE and SUNSUBSCRIBE, and for reads after READONLY.
+fn is_allowed_on_replica(flags: u32, client: ClientFlags) -> bool {
     const SHARDED_SUBSCRIPTION: u32 = flag::CHANNEL_KEYS | flag::WHILE_SUBSCRIBED;
-    flags & flag::READ != 0 || flags & SHARDED_SUBSCRIPTION == SHARDED_SUBSCRIPTION
+    (client.readonly && flags & flag::READ != 0) || flags & SHARDED_SUBSCRIPTION == SHARDED_SUBSCRIPTION
 }
 
 /// Rejects a command with these flags unless the configuration allows it while the cluster is down.

@@ -220,8 +220,6 @@ fn replica_relays_sharded_messages_until_its_primary_fails() {
     let mut cluster = Cluster::start_rustidocs(1, 1);
     let mut publisher = raw_client(cluster.node(0));
     let mut listener = raw_client(cluster.node(1));
-    assert!(listener.cmd("SSUBSCRIBE news").starts_with("-MOVED "));
-    assert_eq!(listener.cmd("READONLY"), "+OK");
     assert!(listener.cmd("SPUBLISH news m").starts_with("-MOVED "));
 
     for (channel, count) in [("news", 1), ("sports", 2)] {
