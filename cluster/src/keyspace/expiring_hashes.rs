@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use shared::slot::Slot;
 
-use super::KeyHasher;
 use super::alarm::Alarm;
 use super::entry::{KeyEntry, NEVER};
+use super::key_hasher::KeyHasher;
 use super::value::HashRef;
 
 /// A queue of scheduled expiry checks. Each item has a due time in Unix milliseconds, a slot and a key hash.

@@ -4,6 +4,7 @@
 //!
 //! - [`partition`]: the data behind one lock; [`locks`]: the locks held by a command.
 //! - [`slot_table`]: the keys of one slot; [`cache_line_table`]: a hash table made of cache lines.
+//! - `key_hasher`: the seeded hash function for keys.
 //! - [`entry`]: a key and its value; [`dump`]: serialization; [`digest`]: entry digests; [`clock`]: access
 //!   clocks; `compression`: compression of large strings; [`cold`]: large strings on disk.
 //! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
@@ -32,6 +33,7 @@ pub mod entry;
 mod expiring_hashes;
 mod expiry_totals;
 pub mod globals;
+mod key_hasher;
 pub mod locks;
 pub mod partition;
 mod prefetch;
@@ -44,12 +46,10 @@ pub mod watch;
 pub mod wheel;
 
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use foldhash::quality::FixedState;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use shared::limits::{LOCK_STALL_MS, PARTITIONS};
 use shared::slot::Slot;
@@ -60,27 +60,9 @@ use self::database_sizes::Size;
 use self::expiry_totals::ExpiryTotals;
 use self::tracking::{TrackedSize, Trackers};
 
+pub use key_hasher::KeyHasher;
 pub use locks::{PartitionLocks, Partitions};
 pub use partition::{Partition, PartitionStats, SlotKeys};
-
-/// Hashes keys. Each keyspace has its own seed, so that clients cannot choose keys that collide.
-#[derive(Clone, Copy)]
-pub struct KeyHasher(u64);
-
-impl KeyHasher {
-    /// Creates the hasher with this seed.
-    pub fn new(seed: u64) -> KeyHasher {
-        KeyHasher(seed)
-    }
-
-    /// Returns the hash of a key.
-    #[inline]
-    pub fn hash(&self, key: &[u8]) -> u64 {
-        let mut hasher = FixedState::with_seed(self.0).build_hasher();
-        hasher.write(key);
-        hasher.finish()
-    }
-}
 
 /// A partition, its lock, and its lock-free statistics.
 struct Cell {

@@ -8,7 +8,6 @@ use shared::limits::{PARTITIONS, SLOTS};
 use shared::slot::Slot;
 
 pub use self::stats::PartitionStats;
-use super::KeyHasher;
 use super::alarm::Alarm;
 use super::blocked::BlockedClients;
 use super::cold::{self, COLD_VALUE_BYTES, SpillQueue};
@@ -17,6 +16,7 @@ use super::database_sizes::{self, DatabaseSizes, Size};
 use super::entry::{KeyEntry, KeyExpiry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
 use super::expiry_totals::ExpiryTotals;
+use super::key_hasher::KeyHasher;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
 use super::tracking::{NO_CLIENT, TrackingTable};

@@ -6,9 +6,9 @@
 
 use shared::limits::SLOTS;
 
-use super::KeyHasher;
 use super::cache_line_table::CacheLineTable;
 use super::entry::KeyEntry;
+use super::key_hasher::KeyHasher;
 
 /// Maximum number of entries in a leaf before it splits. A full leaf occupies 192 buckets, which limits
 /// the cost of a split.

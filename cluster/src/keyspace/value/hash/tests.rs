@@ -1,3 +1,5 @@
+//! Tests both encodings of a hash.
+
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
