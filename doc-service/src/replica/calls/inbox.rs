@@ -19,7 +19,7 @@ use super::queue::Work;
 use super::{ApiCall, CallResponse, Problem};
 use crate::auth::Claims;
 use crate::replica::Replicas;
-use crate::room::writes::{Answer, Origin, WriteTurn, answer_commands};
+use crate::room::writes::{Answer, Guard, Origin, WriteTurn, answer_commands};
 
 /// The entry field that holds the JSON.
 const JSON_FIELD: &str = "json";
@@ -208,6 +208,13 @@ pub(super) async fn read(client: &Client, id: &DocumentId) -> Result<Vec<InboxEn
             return Ok(entries);
         }
     }
+}
+
+/// Returns the condition that the entries up to and including `last` are still in the stream. They may not
+/// have been saved when they were read, and a published edit that a failover loses is added again.
+pub(super) fn still_contains(id: &DocumentId, last: LogId) -> Guard {
+    let lookup = Command::new("XRANGE").key(id.edits_key()).arg(last.to_string()).arg(last.to_string());
+    Guard { entry_lookup: Some(lookup), ..Guard::default() }
 }
 
 /// Builds the commands that remove the entries up to and including `last`.

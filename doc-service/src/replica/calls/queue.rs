@@ -243,14 +243,15 @@ impl Worker {
         let mut turn = WriteTurn::acquire(&service.client, &self.id).await?;
         let rejected = async {
             let writes = self.read_inbox().await?;
-            let (answers, removal) = writes.inbox_answers(&self.id, &vec![Err(problem); writes.len()]);
+            let (answers, removal, guard) = writes.inbox_answers(&self.id, &vec![Err(problem); writes.len()]);
             if removal.is_empty() {
                 return Ok(());
             }
 
             let batch = Batch { edits: Vec::new(), answers };
-            turn.commit(&batch, removal).await.map_err(Problem::unavailable)?;
-            turn.publish(batch, || std::future::ready(())).await?;
+            if turn.commit_if(&guard, &batch, removal).await.map_err(Problem::unavailable)? {
+                turn.publish(batch, || std::future::ready(())).await?;
+            }
             Ok(())
         };
         let rejected = rejected.await;

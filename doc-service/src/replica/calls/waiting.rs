@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use super::call::WriteRequest;
 use super::inbox::{self, InboxSender};
 use super::{CallResponse, Problem};
-use crate::room::writes::Answer;
+use crate::room::writes::{Answer, Guard};
 
 pub(super) type CallResult = Result<CallResponse, Problem>;
 
@@ -62,13 +62,13 @@ impl WaitingWrites {
         self.0.iter().take(count).map(|(request, _)| request.clone()).collect()
     }
 
-    /// Returns the answers for those of the first writes that came from the inbox, and the commands that
-    /// remove them from it.
+    /// Returns the answers for those of the first writes that came from the inbox, the commands that remove
+    /// them from it, and the condition for committing both.
     pub(super) fn inbox_answers(
         &self,
         id: &DocumentId,
         results: &[CallResult],
-    ) -> (Vec<Answer>, Vec<Command>) {
+    ) -> (Vec<Answer>, Vec<Command>, Guard) {
         let mut answers = Vec::new();
         let mut last = None;
         for ((_, caller), result) in self.0.iter().zip(results) {
@@ -77,7 +77,10 @@ impl WaitingWrites {
                 last = Some(sender.entry);
             }
         }
-        (answers, last.map(|last| inbox::remove_through(id, last)).unwrap_or_default())
+        match last {
+            Some(last) => (answers, inbox::remove_through(id, last), inbox::still_contains(id, last)),
+            None => (answers, Vec::new(), Guard::default()),
+        }
     }
 
     /// Removes the first writes, and sends their results to the requests that are waiting.

@@ -219,7 +219,7 @@ impl ApiWriter {
         self.create_version(waiting, &mut outcomes).await?;
 
         let mut results = Vec::from_iter(outcomes.iter().map(response));
-        let (answers, removal) = waiting.inbox_answers(&self.id, &results);
+        let (answers, removal, guard) = waiting.inbox_answers(&self.id, &results);
         let applied = || outcomes.iter().flatten();
         // If a retry is rejected, committing the batch stops a paused service from applying the first
         // attempt.
@@ -236,8 +236,9 @@ impl ApiWriter {
         let mut commands = receipts.store(&self.id, &new_receipts);
         commands.extend(removal);
 
-        let published = match self.while_following(Box::pin(turn.commit(&batch, commands))).await {
-            Ok(()) => {
+        let published = match self.while_following(Box::pin(turn.commit_if(&guard, &batch, commands))).await {
+            Ok(false) => return Err(BatchError::Stale(Problem::busy("the stream of edits has changed"))),
+            Ok(true) => {
                 self.show_authors(waiting, &outcomes).await;
                 self.publish(turn, batch).await
             }

@@ -10,7 +10,7 @@ pub struct Guard {
     pub keys: Vec<String>,
     /// Each read, with the expected reply.
     pub expected: Vec<(Command, Value)>,
-    /// A read of a log entry that must still exist.
+    /// A read of a stream entry that must still exist.
     pub entry_lookup: Option<Command>,
 }
 

@@ -102,17 +102,8 @@ impl WriteTurn {
     }
 
     /// Stores a batch in the journal, runs `commands` in the same transaction, and waits until both are
-    /// saved. The caller must then [publish](Self::publish) the batch.
-    ///
-    /// # Errors
-    ///
-    /// Returns a [`CommitError`], which tells whether the batch may still take effect.
-    pub async fn commit(&mut self, batch: &Batch, commands: Vec<Command>) -> Result<(), CommitError> {
-        self.commit_if(&Guard::default(), batch, commands).await.map(drop)
-    }
-
-    /// Like [`WriteTurn::commit`], but only if the guard holds. Otherwise returns false, and the turn can
-    /// still commit another batch.
+    /// saved. The caller must then [publish](Self::publish) the batch. If the guard does not hold, this
+    /// returns false, and the turn can still commit another batch.
     ///
     /// # Errors
     ///
@@ -150,7 +141,7 @@ impl WriteTurn {
                     self.batches = committed;
                     return Ok(true);
                 }
-                BatchFate::Missing if was_declined && !guard.expected.is_empty() => return Ok(false),
+                BatchFate::Missing if was_declined && guard.reads().next().is_some() => return Ok(false),
                 BatchFate::Missing => {}
                 BatchFate::Unknown if was_sent => break,
                 BatchFate::Superseded | BatchFate::Unknown => return Err(CommitError::Superseded),

@@ -49,7 +49,7 @@ fn batch(update: &'static str) -> Batch {
 }
 
 async fn write(mut turn: WriteTurn, update: &'static str) {
-    turn.commit(&batch(update), Vec::new()).await.unwrap();
+    turn.commit_if(&Guard::default(), &batch(update), Vec::new()).await.unwrap();
     turn.publish(batch(update), || std::future::ready(())).await.unwrap();
     turn.release().await;
 }
@@ -61,7 +61,7 @@ async fn service_that_was_paused_cannot_commit_a_stale_batch() {
     write(fixture.take_over().await, "250").await;
 
     let side_effect = Command::new("SET").key("doc:{notes}:effect").arg("1");
-    let outcome = paused.commit(&batch("175"), vec![side_effect]).await;
+    let outcome = paused.commit_if(&Guard::default(), &batch("175"), vec![side_effect]).await;
     assert!(matches!(outcome, Err(CommitError::Superseded)), "{outcome:?}");
     assert!(fixture.client.call(Command::new("GET").key("doc:{notes}:effect")).await.unwrap().is_null());
     assert_eq!(fixture.log().await, ["250"]);
@@ -71,7 +71,7 @@ async fn service_that_was_paused_cannot_commit_a_stale_batch() {
 async fn interrupted_batch_is_published_and_answered_before_the_next_one() {
     let fixture = Fixture::start().await;
     let mut crashed = fixture.take_over().await;
-    crashed.commit(&batch("first"), Vec::new()).await.unwrap();
+    crashed.commit_if(&Guard::default(), &batch("first"), Vec::new()).await.unwrap();
     drop(crashed);
     assert!(fixture.log().await.is_empty());
 
@@ -84,7 +84,7 @@ async fn interrupted_batch_is_published_and_answered_before_the_next_one() {
 async fn batch_that_two_services_complete_is_answered_once() {
     let fixture = Fixture::start().await;
     let mut slow = fixture.take_over().await;
-    slow.commit(&batch("edit"), Vec::new()).await.unwrap();
+    slow.commit_if(&Guard::default(), &batch("edit"), Vec::new()).await.unwrap();
 
     fixture.expire_lock().await;
     WriteTurn::recover(&fixture.client, &fixture.id).await.unwrap();
@@ -100,8 +100,24 @@ async fn journal_cannot_be_used_to_publish_on_other_channels() {
     let fixture = Fixture::start().await;
     let mut forged = batch("edit");
     forged.answers.push(Answer { channel: "news".into(), json: "{}".into() });
-    fixture.take_over().await.commit(&forged, Vec::new()).await.unwrap();
+    fixture.take_over().await.commit_if(&Guard::default(), &forged, Vec::new()).await.unwrap();
 
     fixture.take_over().await.release().await;
     assert_eq!(fixture.result_count().await, Some(1));
+}
+
+#[tokio::test]
+async fn batch_is_not_committed_once_its_stream_entry_is_gone() {
+    let fixture = Fixture::start().await;
+    let key = fixture.id.edits_key();
+    let lookup = Command::new("XRANGE").key(&key).arg("1-1").arg("1-1");
+    let guard = Guard { entry_lookup: Some(lookup), ..Guard::default() };
+    let mut turn = fixture.take_over().await;
+    assert!(!turn.commit_if(&guard, &batch("lost"), Vec::new()).await.unwrap());
+
+    fixture.client.call(Command::new("XADD").key(&key).arg("1-1").arg("json").arg("{}")).await.unwrap();
+    assert!(turn.commit_if(&guard, &batch("kept"), Vec::new()).await.unwrap());
+    drop(turn);
+    fixture.take_over().await.release().await;
+    assert_eq!(fixture.log().await, ["kept"]);
 }

@@ -10,7 +10,7 @@ use doc_service::room::save::load::{self, Size};
 use doc_service::room::save::snapshot::{SnapshotSource, StoredKeys, write};
 use doc_service::room::save::ticker::SaveSchedule;
 use doc_service::room::size::DocumentSize;
-use doc_service::room::writes::{Batch, Edit, WriteTurn, mark_snapshot_pending};
+use doc_service::room::writes::{Batch, Edit, Guard, WriteTurn, mark_snapshot_pending};
 use doc_service::room::{Context, Effects, Room, RoomRequest, ValidatedEdit};
 use doc_service::runtime::outbox::Outbox;
 use doc_service::store::catalog::Catalog;
@@ -206,7 +206,7 @@ async fn save_completes_an_external_write_that_was_committed_but_not_published()
     commands.push(mark_snapshot_pending(&notes()));
     let edits = updates.into_iter().map(|update| Edit { update, source: Bytes::new() }).collect();
     let mut turn = WriteTurn::acquire(&store.client, &notes()).await.unwrap();
-    turn.commit(&Batch { edits, answers: Vec::new() }, commands).await.unwrap();
+    turn.commit_if(&Guard::default(), &Batch { edits, answers: Vec::new() }, commands).await.unwrap();
     turn.release().await;
     assert_eq!(store.text(), "count 1");
 
