@@ -454,6 +454,11 @@ impl Store {
         Ok(())
     }
 
+    /// Makes the store reject all further writes, as it does after a failed write to a log.
+    pub fn poison(&self, error: &Error) {
+        self.owner.core.poison(error);
+    }
+
     /// The current state of the store.
     pub fn status(&self) -> StoreStatus {
         let core = &*self.owner.core;

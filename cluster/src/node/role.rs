@@ -88,6 +88,8 @@ pub struct ForeignLink {
 /// A node's role and replication links.
 #[derive(Default)]
 pub struct Replication {
+    /// True in cluster mode.
+    is_in_cluster: bool,
     role: watch::Sender<ReplicationRole>,
     /// True if the node is a replica. This is cached from the role for use on the command hot path.
     replica: AtomicBool,
@@ -119,7 +121,13 @@ impl Replication {
     /// Creates the state for the given initial role and cluster mode.
     pub fn new(role: ReplicationRole, cluster: bool) -> Replication {
         let replica = AtomicBool::new(role != ReplicationRole::Primary);
-        Replication { role: watch::Sender::new(role), replica, feeds: Feeds::new(cluster), ..Self::default() }
+        Replication {
+            role: watch::Sender::new(role),
+            replica,
+            feeds: Feeds::new(cluster),
+            is_in_cluster: cluster,
+            ..Self::default()
+        }
     }
 
     /// True if the node is a replica, in which case only replication modifies keys. If read under a partition
@@ -285,6 +293,11 @@ impl Replication {
             self.is_author.store(recorded.is_ok() && !log.is_damaged(), Ordering::Relaxed);
             if let Err(error) = recorded {
                 tracing::warn!(%error, "cannot record this node as the log writer; rejecting replicas");
+                // The shard cannot save without replicas. With a failed log, the node steps down if it can,
+                // and restarts once its disk is writable.
+                if self.is_in_cluster {
+                    store.poison(&error);
+                }
             }
         }
         // Do this before accepting writes, to invalidate any state cached earlier.
