@@ -7,6 +7,8 @@ use crate::log::Epoch;
 pub struct Config {
     /// Number of nodes in the shard: 2 for P1 and R1, or 3 to add R2.
     pub copies: usize,
+    /// Minimum size of an in-sync set (`cluster-min-in-sync-copies`).
+    pub min_copies: usize,
     /// Number of client writes, at most [`crate::log::ENTRIES_MAX`].
     pub writes: u8,
     /// Number of crashes of shard nodes and voters. After each crash, the node restarts with all of its
@@ -40,6 +42,7 @@ impl Config {
     /// A configuration in which no events are allowed.
     pub const QUIET: Config = Config {
         copies: 2,
+        min_copies: 1,
         writes: 0,
         crashes: 0,
         empties: 0,
@@ -155,6 +158,8 @@ pub enum ProtocolFault {
     /// Voters accept a candidate whose config epoch shows that it was restored from an old copy of its
     /// directory.
     OlderRoleWins,
+    /// The primary ignores the minimum size of the in-sync set.
+    MinimumOfOneCopy,
 }
 
 /// A protocol rule that is useful but not required by any invariant.

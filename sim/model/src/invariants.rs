@@ -15,6 +15,7 @@ pub fn all() -> Vec<Property<Config>> {
         Property::always("one vote per epoch", one_vote_per_epoch),
         Property::always("epochs never decrease", epochs_never_decrease),
         Property::always("a primary has all saved writes", primary_has_all_saved_writes),
+        Property::always("saved writes survive one lost disk", saved_writes_survive_one_lost_disk),
         Property::always("one saved write per position", one_saved_write_per_position),
         Property::always("in-sync logs agree", in_sync_logs_agree),
         Property::always("saved writes are never truncated", saved_writes_are_never_truncated),
@@ -49,6 +50,16 @@ fn primary_has_all_saved_writes(_: &Config, state: &ModelState) -> bool {
         .filter(|&primary| has_original_log(state, primary))
         .is_none_or(|primary| state.node(primary).log.starts_with(&state.saved));
     kept && !state.broken.elected_without_saved
+}
+
+/// With a minimum of two copies, some node has all saved writes on its disk as long as at most one disk has
+/// been lost.
+fn saved_writes_survive_one_lost_disk(config: &Config, state: &ModelState) -> bool {
+    let has_saved_writes = |copy: CopyId| {
+        let node = state.node(copy);
+        node.log.prefix(usize::from(node.synced)).starts_with(&state.saved)
+    };
+    config.min_copies < 2 || state.spent.empties > 1 || config.node_ids().any(has_saved_writes)
 }
 
 /// Two primaries never confirm different writes as *saved* at the same log position.

@@ -56,7 +56,8 @@ pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) ->
             sets.extend(sets.clone().into_iter().map(|set| set.with(copy, generation)));
         }
     }
-    sets.retain(|&set| set != sent.sets[newest]);
+    let min_copies = if config.has_fault(ProtocolFault::MinimumOfOneCopy) { 1 } else { config.min_copies };
+    sets.retain(|&set| set != sent.sets[newest] && set.logs().count() >= min_copies);
     sets
 }
 

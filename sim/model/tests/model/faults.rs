@@ -6,6 +6,7 @@ use crate::check::assert_violates;
 
 const PRIMARY: &str = "one primary per epoch";
 const KEPT: &str = "a primary has all saved writes";
+const DISK: &str = "saved writes survive one lost disk";
 const ONCE: &str = "one saved write per position";
 const CUT: &str = "saved writes are never truncated";
 const NAMES: &str = "one write per epoch and position";
@@ -48,5 +49,6 @@ found! {
     saved_by_majority_of_copies: SavedByMajorityOfCopies, THREE, KEPT;
     wakes_with_its_lease: WakesWithItsLease, Config { freezes: 1, lease: true, ..TWO }, ALONE;
     older_role_wins: OlderRoleWins, Config { restores: 1, candidacies: 3, writes: 1, ..TWO }, KEPT;
+    minimum_of_one_copy: MinimumOfOneCopy, Config { min_copies: 2, empties: 1, writes: 1, candidacies: 0, ..THREE }, DISK;
     voter_forgets_promise: VoterForgetsPromise, Config { crashes: 1, lease: true, ..TWO }, ALONE;
 }

@@ -88,6 +88,12 @@ fn invariants_hold_when_one_of_three_nodes_restarts_empty() {
 }
 
 #[test]
+fn saved_writes_survive_a_crash_and_a_lost_disk() {
+    let config = Config { min_copies: 2, writes: 1, crashes: 1, empties: 1, candidacies: 1, ..THREE };
+    assert_holds("three copies, a minimum of two, two faults", config, &[goals::EMPTY_PRIMARY]);
+}
+
+#[test]
 fn invariants_hold_when_a_primary_is_restored_from_an_old_copy() {
     let config = Config { restores: 1, candidacies: 4, ..TWO };
     assert_holds("two copies, a restored primary", config, &[goals::RESTORED_PRIMARY]);
