@@ -105,7 +105,7 @@ pub use range::RangeStatus;
 pub use receive::RangeReceiver;
 pub use recovery::live::Checkpoint;
 pub use recovery::repair::{Damage, RepairMode, RepairReport, check, format_slot_range, loss_marker, repair};
-pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail};
+pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail, check_version, renew_id};
 pub use state::AppendBatch;
 pub use store::{Store, StoreStatus};
 pub use store_id::StoreId;

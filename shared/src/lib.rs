@@ -19,6 +19,7 @@
 //!
 //! - [`limits`]: named constants for all limits, with their units.
 //! - [`slot`], [`slot_set`], [`epoch`], [`node_id`], [`offset`]: concepts of the Redis Cluster specification.
+//! - [`format`](mod@format): the format level, which controls when new formats are used.
 //! - [`names`]: a document's key and channel names.
 //! - [`error_code`]: the cause of every failure that a client can see.
 //! - [`messages`]: markers for translatable strings.
@@ -28,6 +29,7 @@
 
 pub mod epoch;
 pub mod error_code;
+pub mod format;
 pub mod limits;
 pub mod messages;
 pub mod names;

@@ -66,6 +66,9 @@ pub enum StartError {
     /// Another process is using this `nodes.conf`.
     #[error("the cluster configuration file {0} is already used by a different cluster node")]
     InUse(PathBuf),
+    /// The log of a restored node cannot be given a new ID.
+    #[error(transparent)]
+    Restored(#[from] persistence::Error),
     /// `nodes.conf` cannot be written.
     #[error("cannot write {path}: {why}")]
     Save {
@@ -86,6 +89,17 @@ fn lock(nodes_conf: &Path) -> Result<File, StartError> {
         Err(TryLockError::WouldBlock) => Err(StartError::InUse(nodes_conf.to_path_buf())),
         Err(TryLockError::Error(why)) => Err(unlockable(why)),
     }
+}
+
+/// Takes a node that starts from a copy of its directory out of all in-sync sets. If the node crashes before
+/// it has written `nodes.conf`, this is repeated.
+fn distrust_copy(mut topology: Topology, config: &Config) -> Result<Topology, StartError> {
+    tracing::warn!(
+        "this directory is a copy, so the node does not vote or serve requests until it is in sync"
+    );
+    persistence::renew_id(&config.dir.join(&config.appenddirname))?;
+    topology.is_restored = true;
+    Ok(topology)
 }
 
 /// A node's cluster bus, shared by its connections and the driver.
@@ -156,6 +170,7 @@ impl Bus {
         let path = config.dir.join(&config.cluster_config_file);
         let lock = lock(&path)?;
         let mut topology = match file::load(&path)? {
+            Some(topology) if file::is_copy(&path)? => distrust_copy(topology, config)?,
             Some(topology) => topology,
             None => {
                 let id = random_node_id();
@@ -512,6 +527,7 @@ impl Bus {
     /// scratch, so it does not depend on the state of the old files.
     fn try_save(&self, state: &mut EngineState, way: fn(&mut NodesConf, &str) -> io::Result<()>) {
         let text = render(state.engine.topology(), self.clock);
+        state.nodes_conf.records_identity = state.engine.detects_restores();
         let saved = way(&mut state.nodes_conf, &text);
         self.unsynced.publish(&state.nodes_conf);
         if state.nodes_conf.is_checkpointed() {

@@ -156,6 +156,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-databases", Int(1, Database::COUNT_MAX as i64), "1", Start, Works),
     SettingSpec("cluster-enabled", Bool, "no", Start, Works),
     SettingSpec("cluster-link-sendbuf-limit", Memory(i64::MAX as u64), "0", Live, Tuning("the send buffer for each peer has a fixed limit")),
+    SettingSpec("cluster-machine-timeout", Int(0, i64::MAX), "600000", Live, Works),
     SettingSpec("cluster-manual-failover-timeout", Int(1, I32), "5000", Live, Idle("a manual failover has a fixed timeout")),
     SettingSpec("cluster-migration-barrier", Int(0, I32), "1", Live, Works),
     SettingSpec("cluster-min-in-sync-copies", Int(1, IN_SYNC_COPIES_MAX as i64), "1", Live, Works),

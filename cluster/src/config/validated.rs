@@ -163,6 +163,8 @@ pub struct Config {
     pub cluster_migration_barrier: usize,
     /// Minimum number of nodes, including the primary, that must persist a write before it counts as saved.
     pub cluster_min_in_sync_copies: usize,
+    /// How long a machine can be unreachable before the others replace its copies, in milliseconds.
+    pub cluster_machine_timeout_ms: u64,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,
     /// Whether to forward a command to the slot's owner when the slot belongs to another node.
@@ -380,6 +382,7 @@ impl Config {
             cluster_replica_no_failover: yes("cluster-replica-no-failover"),
             cluster_allow_replica_migration: yes("cluster-allow-replica-migration"),
             cluster_migration_barrier: size("cluster-migration-barrier"),
+            cluster_machine_timeout_ms: size("cluster-machine-timeout") as u64,
             cluster_min_in_sync_copies: size("cluster-min-in-sync-copies"),
             cluster_allow_reads_when_down: yes("cluster-allow-reads-when-down"),
             cluster_allow_pubsubshard_when_down: yes("cluster-allow-pubsubshard-when-down"),

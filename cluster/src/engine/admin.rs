@@ -185,6 +185,15 @@ impl Engine {
         Ok(())
     }
 
+    /// Starts using a format level, which every node must support. A lower level has no effect.
+    pub fn raise_format(&mut self, level: u32) {
+        if level > self.topology.format {
+            tracing::info!(level, "all nodes support a new format; earlier releases can no longer be used");
+            self.topology.format = level;
+            self.mark_changed();
+        }
+    }
+
     /// `CLUSTER ADDSLOTS`, `ADDSLOTSRANGE`.
     ///
     /// # Errors
@@ -417,6 +426,7 @@ impl Engine {
         // This node leaves its old shard and is assigned a new shard ID.
         (me.primary, me.term, me.shard) = (None, Epoch::default(), ShardId(random_node_id(rng)));
         (self.topology.primary_state, self.topology.log_term) = (None, None);
+        self.topology.in_sync_at_ms = None;
         self.drop_lease();
         for id in self.peers_where(|_| true) {
             self.drop_member(id, now);

@@ -140,7 +140,7 @@ impl Engine {
         heartbeat.lease_ms = 0;
         if self.is_member(packet.sender) {
             heartbeat.lease_ms = self.grant_lease(packet.sender, asked, now);
-            heartbeat.overruled = self.is_stale_lease_request(asked);
+            heartbeat.overruled = self.is_stale_lease_request(asked) || self.is_from_obsolete_primary(asked);
             if heartbeat.lease_ms > 0 {
                 heartbeat.terms = self.max_shard_terms();
             }

@@ -12,11 +12,13 @@
 //!
 //! - [`arguments`]: argument parsing. [`bootstrap`]: bootstraps or joins a cluster.
 //! - [`plan`]: computes the next step; no I/O. [`reconciler`]: executes this machine's steps when safe.
+//! - `silence`: decides when to plan without a machine that does not respond.
 
 pub mod arguments;
 pub mod bootstrap;
 pub mod plan;
 pub mod reconciler;
+mod silence;
 
 use std::sync::Arc;
 

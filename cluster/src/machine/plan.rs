@@ -61,7 +61,7 @@ impl LayoutStep {
 }
 
 /// Returns the next step, or `None` if the layout has converged. `peers` must all be reachable and sorted by
-/// ID.
+/// ID, and must include every node that owns slots.
 pub fn next(peers: &[Peer]) -> Option<LayoutStep> {
     let layout = Layout::new(peers);
     // Try the cheapest option first. Assign replicas before slots so no slot moves to an unreplicated

@@ -13,6 +13,7 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::plan::{self, LayoutStep, Peer};
+use super::silence::SilentMachines;
 use super::{LocalNode, MachineArgs, bootstrap};
 use crate::engine::Engine;
 use crate::rebalance::plan::migrate_request;
@@ -35,9 +36,14 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
     // A newly started node does not vote during this period, so it must not become a voter yet.
     let votes_from = Instant::now() + Duration::from_millis(first.node.config().cluster_node_timeout_ms);
     let (mut last, mut reported, mut next_attempt) = (None, String::new(), Instant::now());
+    let mut silent = SilentMachines::default();
     loop {
         update_min_copies(&own);
-        let seen = first.bus.read(peers);
+        let timeout = Duration::from_millis(first.node.config().cluster_machine_timeout_ms);
+        let seen = first.bus.read(|engine| {
+            silent.observe(engine.topology(), Instant::now(), timeout);
+            peers(engine, &silent)
+        });
         if last.as_ref().is_some_and(|last| *last != seen) {
             next_attempt = Instant::now() + STEADY_FOR;
         }
@@ -109,6 +115,7 @@ async fn reconcile(
         return Ok(ReconcileState::Busy);
     }
     for node in own {
+        reset_if_obsolete(node).await?;
         forget_dead_nodes(node).await?;
     }
     let peers = seen.as_ref()?;
@@ -139,7 +146,7 @@ async fn reconcile(
 }
 
 /// Returns the nodes to use for planning, or the reason why planning is not possible yet.
-fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
+fn peers(engine: &Engine, silent: &SilentMachines) -> Result<Vec<Peer>, String> {
     let topology = engine.topology();
     let peer = |member: &Member| {
         let is_me = member.id == topology.my_id();
@@ -152,7 +159,8 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
         let (id, primary, slots) = (member.id, member.primary, member.slots().clone());
         Ok(Peer { id, machine: machine.to_owned(), is_leaving: is_leaving(engine, member), primary, slots })
     };
-    let mut peers = topology.members().map(peer).collect::<Result<Vec<Peer>, String>>()?;
+    let members = topology.members().filter(|member| !silent.is_left_out(member));
+    let mut peers = members.map(peer).collect::<Result<Vec<Peer>, String>>()?;
     peers.sort_by_key(|peer| peer.id);
     for peer in &peers {
         if peers.iter().any(|other| other.machine == peer.machine && other.is_leaving != peer.is_leaving) {
@@ -238,6 +246,19 @@ fn is_empty_shard(topology: &Topology, primary: &Member) -> bool {
         && primary.slots().is_empty()
         && topology.assigned_count() == SLOTS
         && !topology.transfers.values().any(|transfer| transfer.side.is_open())
+}
+
+/// Empties a former primary whose slots were moved to other shards while this machine was unreachable.
+async fn reset_if_obsolete(node: &LocalNode) -> Result<(), String> {
+    let is_obsolete = node.bus.read(|engine| {
+        engine.is_obsolete_primary() && is_empty_shard(engine.topology(), engine.topology().me())
+    });
+    if is_obsolete {
+        tracing::info!("discarding an outdated copy, because other shards have taken over its slots");
+        node.execute(&["FLUSHALL"]).await?;
+        node.execute(&["CLUSTER", "RESET"]).await?;
+    }
+    Ok(())
 }
 
 /// Removes failed nodes that own no slots and were superseded by new nodes after a disk replacement. A newly

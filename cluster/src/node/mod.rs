@@ -117,6 +117,13 @@ pub struct Node {
 }
 
 impl Node {
+    /// The format level in use ([`shared::format`]). So far, only cluster nodes have files above the first.
+    pub fn format(&self) -> u32 {
+        self.bus
+            .as_ref()
+            .map_or(shared::format::FORMAT_MIN, |bus| bus.read(|engine| engine.topology().format))
+    }
+
     /// Returns true if this node is a primary without peers, so that only its own clients can give it work.
     pub fn is_alone(&self) -> bool {
         !self.replication.is_replica() && self.bus.as_ref().is_none_or(|bus| bus.is_alone())

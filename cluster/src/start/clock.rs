@@ -24,7 +24,7 @@ pub(super) async fn follow_majority(node: Arc<Node>) {
 }
 
 /// Returns the credentials for connecting to other nodes.
-fn client_config(node: &Node) -> ClientConfig {
+pub(super) fn client_config(node: &Node) -> ClientConfig {
     let (config, settings) = (node.config(), node.settings());
     let identity = config.tls.client_identity.as_ref().or(config.tls.identity.as_ref());
     let encryption = config.tls.cluster.then(|| Encryption {

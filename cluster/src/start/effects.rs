@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use rustidocs_runtime::time::{Duration, Instant};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::RANGES;
 
 use crate::bus::BusHost;
@@ -11,8 +11,20 @@ use crate::engine::Effect;
 use crate::engine::failover::LogStatus;
 use crate::engine::failover::handover::HANDOVER_MS;
 use crate::node::Node;
+use crate::node::role::LinkState;
 use crate::slot_migration;
 use crate::topology::{PrimaryAddress, Topology};
+
+impl Node {
+    /// See [`LogStatus::current_at_ms`].
+    fn current_at_ms(&self) -> Option<u64> {
+        if !self.replication.is_replica() {
+            return Some(time::now_ms());
+        }
+        let link = self.replication.link.lock();
+        (link.state == LinkState::Connected).then_some(link.last_received_ms)
+    }
+}
 
 impl BusHost for Node {
     fn log_status(&self) -> LogStatus {
@@ -23,6 +35,7 @@ impl BusHost for Node {
             whole: !self.log.is_damaged() && !(0..RANGES).any(|range| store.is_receiving(range)),
             failed: store.check().is_err(),
             behind_ms: self.replication.feeds.local_lag_ms(store),
+            current_at_ms: self.current_at_ms(),
             followers: self.replication.feeds.replica_states(store),
         }
     }

@@ -7,6 +7,7 @@
 //! - `quarantine`: flags the documents in repaired slot ranges.
 //! - `cold`: moves cold values to disk.
 //! - [`clock`]: keeps the node on the time that most machines agree on.
+//! - `format`: starts using new formats once all nodes support them.
 //! - [`disk_recovery`]: restarts a node once its disk is writable again.
 //! - [`local`]: runs an automatically configured cluster in a single process.
 //! - [`daemon`]: reports to the parent process. [`signals`]: handles termination signals. [`handover`]: hands
@@ -17,6 +18,7 @@ mod cold;
 pub mod daemon;
 pub mod disk_recovery;
 mod effects;
+mod format;
 pub mod handover;
 pub mod local;
 mod quarantine;
@@ -108,6 +110,7 @@ impl RunningNode {
             Config::from_settings(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
         let users =
             Users::new(&access::requirements::CATALOG, &settings, &config).map_err(NodeError::Users)?;
+        persistence::check_version(&damage::log_dir(&config))?;
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
@@ -213,6 +216,7 @@ impl RunningNode {
             let migrating = slot_migration::run(Arc::clone(&node));
             node.workers.spawn_dedicated("slot-migration", migrating).map_err(NodeError::Worker)?;
             node.workers.spawn(clock::follow_majority(Arc::clone(&node)));
+            node.workers.spawn(format::raise_when_supported(Arc::clone(&node)));
             node.workers.spawn(slot_migration::complete_transfers(Arc::clone(&node)));
             node.workers.spawn(slot_migration::run_claims(Arc::clone(&node)));
             node.workers.spawn(slot_migration::run_claim_responder(Arc::clone(&node)));

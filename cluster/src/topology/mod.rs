@@ -30,6 +30,7 @@ pub mod view;
 use std::collections::BTreeMap;
 
 use shared::epoch::Epoch;
+use shared::format::FORMAT_MIN;
 use shared::limits::SLOTS;
 use shared::node_id::NodeId;
 use shared::slot::Slot;
@@ -73,6 +74,12 @@ pub struct Topology {
     /// The state that this node persists as a primary. Set only if it is a primary and has opened its log at
     /// least once.
     pub primary_state: Option<PrimaryState>,
+    /// The format level that this node's files use ([`shared::format`]). It never decreases.
+    pub format: u32,
+    /// True if this node started from a copy of its directory, and has not been in sync since.
+    pub is_restored: bool,
+    /// The last time at which this node is known to have had all saved writes, in Unix milliseconds.
+    pub in_sync_at_ms: Option<u64>,
     /// The slot transfers of this node's shard.
     pub transfers: Transfers,
     /// Slots that are no longer claimed by their recorded owner. They are assigned to the next node that
@@ -98,6 +105,9 @@ impl Topology {
             shards: BTreeMap::new(),
             log_term: None,
             primary_state: None,
+            format: FORMAT_MIN,
+            is_restored: false,
+            in_sync_at_ms: None,
             transfers: Transfers::new(),
             disclaimed: SlotSet::new(),
             won: BTreeMap::new(),

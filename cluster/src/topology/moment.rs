@@ -7,7 +7,7 @@ pub struct MonotonicTime(u64);
 impl MonotonicTime {
     /// Returns the time `ms` milliseconds after startup.
     #[must_use]
-    pub fn from_ms(ms: u64) -> MonotonicTime {
+    pub const fn from_ms(ms: u64) -> MonotonicTime {
         MonotonicTime(ms)
     }
 

@@ -16,6 +16,8 @@ pub(crate) mod repair;
 mod report;
 pub(crate) mod salvage;
 
+use std::path::Path;
+
 use parking_lot::Mutex;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::Instant;
@@ -121,6 +123,33 @@ pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> 
     let path = layout.id();
     let Some(bytes) = disk::read_if_exists(&path)? else { return write_id(layout) };
     String::from_utf8_lossy(&bytes).parse().map_err(|_| Error::damaged(&path, 0, "invalid store ID"))
+}
+
+/// Checks, without changing anything, that this build knows the format of the closed store in `dir`.
+///
+/// # Errors
+///
+/// Returns [`Error::Version`] if it does not. Other problems are reported when the store is opened.
+pub fn check_version(dir: &Path) -> Result<(), Error> {
+    let layout = StoreLayout::new(dir);
+    let Ok(Some(bytes)) = disk::read_if_exists(&layout.format()) else { return Ok(()) };
+    match create::check_format(&layout, &bytes) {
+        Err(error @ Error::Version { .. }) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Assigns a new id to the closed store in `dir`, if there is one. Its data stays as it is.
+///
+/// # Errors
+///
+/// Fails if an I/O error occurs.
+pub fn renew_id(dir: &Path) -> Result<(), Error> {
+    let layout = StoreLayout::new(dir);
+    if disk::exists(&layout.id())? {
+        write_id(&layout)?;
+    }
+    Ok(())
 }
 
 /// Assigns a new id to the store.

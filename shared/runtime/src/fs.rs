@@ -3,7 +3,7 @@
 use std::io::{self, IoSliceMut, Write};
 use std::num::NonZeroU64;
 use std::ops::Range;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
@@ -22,6 +22,19 @@ pub use std::os::unix::fs::FileExt;
 /// Fails if the directory cannot be opened or fsynced.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
+}
+
+/// Returns a word that distinguishes a file from copies of it, but not from a snapshot of its file system.
+/// Renaming the file or changing its owner keeps the word.
+///
+/// # Errors
+///
+/// Fails if the file's metadata cannot be read.
+pub fn identity(file: &File) -> io::Result<String> {
+    let metadata = file.metadata()?;
+    // Inode numbers are reused, and not every file system records the creation time.
+    let created = metadata.created().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+    Ok(format!("{}-{}", metadata.ino(), created.unwrap_or_default().as_nanos()))
 }
 
 /// Creates a file readable only by its owner, and writes it durably.

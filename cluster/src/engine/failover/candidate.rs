@@ -275,6 +275,13 @@ impl Engine {
         for voter in self.voters() {
             self.send_to(voter, Message::VoteRequest(Box::new(request.clone())));
         }
+        // The voters that recorded the latest set may be lost, and their replacements would then accept a
+        // replica that does not know it has left the set.
+        if let Some(set) = request.in_sync.filter(|_| self.topology.me().primary.is_some()) {
+            for replica in self.peers_where(|peer| peer.shard == request.shard && peer.primary.is_some()) {
+                self.send_to(replica, Message::InSync(request.shard, set.clone()));
+            }
+        }
     }
 
     /// The latest in-sync set known to this node. A primary that has stepped down uses the set from its own

@@ -75,7 +75,9 @@ impl Engine {
 
     /// Handles a voter's reply to our ping.
     pub(crate) fn handle_lease_grant(&mut self, voter: NodeId, pong: &Heartbeat, now: MonotonicTime) {
-        if self.requested_lease_ms() == 0 {
+        let me = self.topology.me();
+        let is_spare = me.primary.is_none() && me.slots().is_empty();
+        if self.requested_lease_ms() == 0 && !is_spare {
             return;
         }
         match pong.overruled {
@@ -125,6 +127,12 @@ impl Engine {
         ping.lease_ms > 0 && ping.term < least
     }
 
+    /// Returns true if the ping comes from a primary without slots, in whose shard another node was elected.
+    pub(crate) fn is_from_obsolete_primary(&self, ping: &Heartbeat) -> bool {
+        let is_replaced = self.topology.shard(ping.shard).is_some_and(|shard| ping.term < shard.term);
+        ping.primary.is_none() && ping.slots.is_empty() && is_replaced
+    }
+
     /// Decides whether to grant a lease to the primary that sent this ping. Returns the lease duration in
     /// milliseconds, or 0 if denied.
     pub(crate) fn grant_lease(&mut self, sender: NodeId, ping: &Heartbeat, now: MonotonicTime) -> u64 {
@@ -133,7 +141,7 @@ impl Engine {
         if asked == 0 || !is_primary || !self.topology.me().is_voter() || ping.shard == self.my_shard() {
             return 0;
         }
-        if self.is_stale_lease_request(ping) {
+        if self.topology.is_restored || self.is_stale_lease_request(ping) {
             return 0;
         }
         let promise = self.failover.promises.entry(ping.shard).or_insert_with(|| Promise::none(ping.shard));

@@ -19,6 +19,7 @@
 //! - [`candidate`]: election of a replica as primary (rules 5, 6).
 //! - [`succession`]: makes the other nodes in a shard replicate from a newly elected primary (rules 2, 7).
 //! - [`stale_role`]: keeps an outdated role from overriding a newer one (rule 13).
+//! - [`restored`]: treats a node that starts from a copy of its directory as a lost disk (rule 15).
 //! - [`handover`]: `CLUSTER FAILOVER`. [`shutdown`]: handover at shutdown.
 //! - [`replica_migration`]: moves replicas to primaries that have none.
 
@@ -27,6 +28,7 @@ pub mod handover;
 mod lease;
 mod primary;
 mod replica_migration;
+mod restored;
 mod shard_votes;
 mod shutdown;
 mod stale_role;
@@ -62,6 +64,9 @@ pub struct LogStatus {
     pub failed: bool,
     /// Age of the oldest pending write or fsync on this node's disk, in milliseconds.
     pub behind_ms: u64,
+    /// The Unix time, in milliseconds, up to which the log has the primary's writes. `None` on a replica that
+    /// is not streaming.
+    pub current_at_ms: Option<u64>,
     /// Connected replicas.
     pub followers: Vec<ConnectedReplica>,
 }
@@ -172,6 +177,7 @@ impl Engine {
         }
         self.renew_lease(now, rng);
         self.maintain_in_sync_set(now);
+        self.update_freshness();
         self.tick_handover(now);
         self.tick_manual_failover(now);
         self.update_candidacy(now, rng);
@@ -241,6 +247,13 @@ impl Engine {
             Some(_) => self.failover.log.whole,
             None => self.is_active_primary() && !self.state.is_isolated(),
         }
+    }
+
+    /// True if this primary owns no slots, and was replaced in a shard that has since been dissolved. It has
+    /// nothing to replicate from, and the other nodes ignore its claims until it is reset.
+    pub fn is_obsolete_primary(&self) -> bool {
+        let me = self.topology.me();
+        me.primary.is_none() && me.slots().is_empty() && !self.failover.overruled_by.is_empty()
     }
 
     /// True if this primary is eligible to serve its slots, subject to approval by a majority.

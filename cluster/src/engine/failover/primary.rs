@@ -130,6 +130,14 @@ impl Engine {
         self.send_in_sync_set();
     }
 
+    fn min_in_sync_copies(&self) -> usize {
+        #[cfg(feature = "sim")]
+        if rustidocs_runtime::sim::is_bug_injected("minimum-of-one-copy") {
+            return 1;
+        }
+        self.settings.min_in_sync_copies
+    }
+
     fn sync_timeout_ms(&self) -> u64 {
         (self.settings.node_timeout_ms / 2).min(SYNC_TIMEOUT_MS_MAX)
     }
@@ -180,7 +188,7 @@ impl Engine {
     fn has_too_few_copies(&self) -> bool {
         let Some(state) = &self.topology.primary_state else { return false };
         let copies = state.committed.copies.len().max(state.inherited.len());
-        copies.max(1) < self.settings.min_in_sync_copies
+        copies.max(1) < self.min_in_sync_copies()
     }
 
     fn update_required_replicas(&mut self) {
@@ -226,7 +234,7 @@ impl Engine {
         copies.extend(level.into_iter().take(IN_SYNC_COPIES_MAX.saturating_sub(copies.len())));
 
         // The missing replicas stay in the set. That stops saving, and lets them take over when they return.
-        if copies.len() < self.settings.min_in_sync_copies {
+        if copies.len() < self.min_in_sync_copies() {
             self.failover.shrink_wanted_since = None;
             return;
         }

@@ -64,6 +64,7 @@ impl Engine {
         if shard.is_some_and(|shard| shard != self.my_shard()) {
             // This node's log does not belong to the new shard.
             self.topology.log_term = None;
+            self.topology.in_sync_at_ms = None;
         } else if let Some(state) = state {
             // A former primary counts as in sync. Keeping its in-sync set lets it run for election until it
             // receives a newer set.

@@ -14,6 +14,9 @@ impl Engine {
     /// election of a newer primary, because the set reported with a vote must remain accurate.
     pub(crate) fn handle_in_sync_set(&mut self, sender: NodeId, shard: ShardId, set: &InSyncSet) {
         self.record_in_sync_set(shard, set);
+        if self.topology.is_restored {
+            return;
+        }
         let answer = self.topology.shard(shard).and_then(|shard| shard.recorded.as_ref());
         if let Some(recorded) =
             answer.filter(|recorded| recorded.term == set.term && recorded.version >= set.version)
@@ -117,6 +120,9 @@ impl Engine {
         let member = member.ok_or("the candidate is unknown")?;
         if !self.topology.me().is_voter() {
             return Err("this node owns no slots");
+        }
+        if self.topology.is_restored {
+            return Err("this node was restored from a copy, and may have forgotten votes and in-sync sets");
         }
         // Otherwise a shard could vote twice: through its old primary and its new one.
         if request.shard == self.my_shard() || member.shard != request.shard {

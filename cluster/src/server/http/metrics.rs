@@ -18,6 +18,7 @@ use crate::node::histogram::Histogram;
 use crate::node::role::LinkState;
 use crate::node::stats::Counter;
 use crate::system;
+use shared::format::FORMAT_MAX;
 
 /// Renders all metrics.
 pub(super) fn render(node: Arc<Node>) -> Result<String, fmt::Error> {
@@ -50,6 +51,8 @@ impl Collector for NodeMetrics {
 fn write_process_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (user_s, system_s) = system::cpu_seconds();
     out.gauge("start_time_seconds", "Process start time, in Unix seconds.", node.started_ms / 1_000)?;
+    out.gauge("format", "The format level in use.", node.format().into())?;
+    out.gauge("format_max", "The highest format level that this build supports.", FORMAT_MAX.into())?;
     out.write_metric("cpu_seconds", "CPU time used by the process.", &ConstCounter::new(user_s + system_s))?;
     out.gauge("memory_resident_bytes", "Resident memory of the process.", system::resident_bytes() as u64)?;
     if let Some(files) = system::open_files() {

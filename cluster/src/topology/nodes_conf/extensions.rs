@@ -1,6 +1,9 @@
 //! Our extensions to `nodes.conf`: a voter's shard records, slot transfers, and primary state.
 //!
 //! ```text
+//! format N
+//! inSyncAt UNIX_MS
+//! restored
 //! shard ID term N [votes NODE:EPOCH,...] [inSync TERM VERSION COPIES]
 //! log term N
 //! giving|taking|claiming|taken ID shard ID epoch N slots SLOTS
@@ -8,6 +11,8 @@
 //! office term N store ID|- inForce VERSION COPIES [proposed VERSION COPIES] [inherited COPIES] [resigned]
 //! ```
 //!
+//! - `format`: the format level, if it is above 1. `inSyncAt`: when the node last had all saved writes.
+//! - `restored`: the node started from a copy of its directory, and has not been in sync since.
 //! - `moves`: the slot migrations last reported by this replica's primary. `->>-` marks slots that the
 //!   primary has released.
 //! - `inForce`: the committed in-sync set. `proposed`: the pending in-sync set.
@@ -19,6 +24,7 @@ use std::fmt::Write as _;
 use std::str::FromStr;
 
 use shared::epoch::Epoch;
+use shared::format::FORMAT_FRESHNESS;
 use shared::limits::IN_SYNC_COPIES_MAX;
 use shared::node_id::NodeId;
 
@@ -32,6 +38,15 @@ use crate::topology::{
 pub(super) fn render(topology: &Topology) -> String {
     let mut text = String::new();
     // Writing to a String cannot fail.
+    if topology.format >= FORMAT_FRESHNESS {
+        let _ = writeln!(text, "format {}", topology.format);
+        if let Some(time_ms) = topology.in_sync_at_ms {
+            let _ = writeln!(text, "inSyncAt {time_ms}");
+        }
+        if topology.is_restored {
+            text.push_str("restored\n");
+        }
+    }
     for (id, shard) in topology.shards() {
         let _ = write!(text, "shard {id} term {}", shard.term);
         for (at, (candidate, epoch)) in shard.votes.iter().enumerate() {

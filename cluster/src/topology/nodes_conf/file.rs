@@ -9,6 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustidocs_runtime::fs::{self, File, FileExt as _, OpenOptions};
 use rustidocs_runtime::rng;
+use shared::format::TooNew;
 use shared::limits::NODES_CONF_JOURNAL_BYTES;
 
 use super::journal::{self, CorruptRecord, RecordPosition};
@@ -34,6 +35,14 @@ pub enum LoadError {
         /// The location and kind of corruption.
         source: ParseNodesConfError,
     },
+    /// A later release has written the file.
+    #[error("{path}: {source}")]
+    TooNew {
+        /// The path to the file.
+        path: PathBuf,
+        /// The file's format level.
+        source: TooNew,
+    },
     /// The journal is corrupt.
     #[error("{path} is damaged at byte {offset}, and newer records follow")]
     Journal {
@@ -49,6 +58,9 @@ pub enum LoadError {
 /// journal.
 const BASE: &str = "journal";
 
+/// Separates the journal number from the file's own [`fs::identity`].
+const IDENTITY: &str = " file ";
+
 /// A handle to `nodes.conf` and its journal, held by the only process that writes them.
 #[derive(Debug)]
 pub struct NodesConf {
@@ -59,6 +71,8 @@ pub struct NodesConf {
     texts: u64,
     /// Number of durable versions. A version is durable once it or a later version has been synced.
     durable: u64,
+    /// True if the file should record its own identity, so that [`is_copy`] can recognize a copy.
+    pub records_identity: bool,
 }
 
 /// The tail of an intact journal.
@@ -126,7 +140,7 @@ impl Journal {
 impl NodesConf {
     /// Creates a handle for `path`, which need not exist.
     pub fn new(path: PathBuf) -> NodesConf {
-        NodesConf { path, end: None, texts: 0, durable: 0 }
+        NodesConf { path, end: None, texts: 0, durable: 0, records_identity: false }
     }
 
     /// The file's path.
@@ -221,7 +235,7 @@ impl NodesConf {
         let usable = self.end.take().map(|end| end.journal).filter(|journal| !journal.has_failed());
         let base = rng::random_u64();
         self.texts += 1;
-        replace(&self.path, &format!("{text}{BASE} {base:016x}\n"))?;
+        self.replace_file(text, base)?;
         self.durable = self.texts;
         let journal = match usable {
             Some(journal) => Ok(journal),
@@ -232,6 +246,22 @@ impl NodesConf {
         let position = RecordPosition { base, number: 0 };
         self.end = journal.ok().map(|journal| JournalTail { journal, position, offset: 0, last: 0 });
         Ok(())
+    }
+
+    /// Atomically replaces the main file with `text` and the line that names its journal.
+    fn replace_file(&self, text: &str, base: u64) -> io::Result<()> {
+        let new = self.path.with_added_extension("new");
+        let mut file = File::create(&new)?;
+        let mut contents = format!("{text}{BASE} {base:016x}");
+        if self.records_identity {
+            contents += IDENTITY;
+            contents += &fs::identity(&file)?;
+        }
+        contents.push('\n');
+        file.write_all(contents.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&new, &self.path)?;
+        fs::sync_dir(parent_dir(&self.path))
     }
 }
 
@@ -261,16 +291,35 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     };
     let newest = journal::last_record(&bytes, base.unwrap_or_default())
         .map_err(|CorruptRecord(offset)| LoadError::Journal { path: journal_path(path), offset })?;
-    parse(newest.unwrap_or(text))
-        .map(Some)
-        .map_err(|source| LoadError::Damaged { path: path.to_owned(), source })
+    match parse(newest.unwrap_or(text)) {
+        Ok(topology) => Ok(Some(topology)),
+        Err(ParseNodesConfError::TooNew(source)) => Err(LoadError::TooNew { path: path.to_owned(), source }),
+        Err(source) => Err(LoadError::Damaged { path: path.to_owned(), source }),
+    }
+}
+
+/// Returns true if the file records the identity of another file, which means that it has been copied.
+///
+/// # Errors
+/// Fails if the file cannot be read.
+pub fn is_copy(path: &Path) -> Result<bool, LoadError> {
+    let compare = || {
+        let mut file = File::open(path)?;
+        let mut text = String::new();
+        file.read_to_string(&mut text)?;
+        match text.lines().last().and_then(|line| line.strip_prefix(BASE)?.split_once(IDENTITY)) {
+            Some((_, recorded)) => Ok(recorded != fs::identity(&file)?),
+            None => Ok(false),
+        }
+    };
+    compare().map_err(|source| LoadError::Read { path: path.to_owned(), source })
 }
 
 /// Splits off the last line, returning the preceding text and the journal number. Redis files and truncated
 /// files have no number.
 fn split_journal_number(text: &str) -> (&str, Option<u64>) {
     let begin = text.trim_end_matches('\n').rfind('\n').map_or(0, |end| end + 1);
-    let number = text[begin..].trim_end().strip_prefix(BASE).and_then(|word| word.strip_prefix(' '));
+    let number = text[begin..].strip_prefix(BASE).and_then(|words| words.split_ascii_whitespace().next());
     match number.and_then(|word| u64::from_str_radix(word, 16).ok()) {
         Some(base) => (&text[..begin], Some(base)),
         None => (text, None),
@@ -297,16 +346,6 @@ fn create_journal(path: &Path, text: u64) -> io::Result<Journal> {
     Ok(Journal { file: journal, synced: Mutex::new(SyncState::UpTo(text)) })
 }
 
-/// Replaces the file with this text.
-fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = path.with_added_extension("new");
-    let mut file = File::create(&new)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&new, path)?;
-    fs::sync_dir(parent_dir(path))
-}
-
 fn parent_dir(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
@@ -318,6 +357,25 @@ mod tests {
     use crate::topology::nodes_conf::render;
     use crate::topology::tests::three_nodes;
     use shared::epoch::Epoch;
+
+    #[test]
+    fn copy_is_recognized_only_if_the_file_records_its_identity() {
+        let dir = TestDir::new("identity");
+        let path = dir.0.join("nodes.conf");
+        let backup = dir.0.join("backup");
+        let text = render(&three_nodes(), WallClock { started_unix_ms: 0 });
+        for records_identity in [false, true] {
+            let mut file = NodesConf { records_identity, ..NodesConf::new(path.clone()) };
+            file.checkpoint(&text).unwrap();
+            std::fs::copy(&path, &backup).unwrap();
+            file.checkpoint(&text).unwrap();
+            assert!(!is_copy(&path).unwrap());
+
+            std::fs::copy(&backup, &path).unwrap();
+            assert_eq!(is_copy(&path).unwrap(), records_identity);
+            assert!(load(&path).unwrap().is_some());
+        }
+    }
 
     /// A per-test directory, removed on drop.
     struct TestDir(PathBuf);

@@ -8,7 +8,7 @@
 //! - [`parse`]: the parser. It is strict: a corrupt file aborts startup.
 //! - [`extensions`]: our extra lines for shards and transfers.
 //! - [`file`]: the file on disk, synced before the node sends anything that depends on it. Its last line,
-//!   `journal NUMBER`, identifies its journal.
+//!   `journal NUMBER [file IDENTITY]`, identifies its journal, and the file itself as opposed to a copy.
 //! - [`journal`]: the changes made since the file was last replaced. The file is replaced once the journal is
 //!   one second old.
 

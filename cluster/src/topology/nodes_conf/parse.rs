@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use shared::epoch::Epoch;
+use shared::format::{self, FORMAT_MIN, TooNew};
 use shared::limits::{CLUSTER_NODES_MAX, EPOCH_MAX, TRANSFERS_RECORDED_MAX};
 use shared::node_id::NodeId;
 use shared::slot::Slot;
@@ -28,6 +29,9 @@ pub enum ParseNodesConfError {
     /// The lines contradict each other.
     #[error("{0}")]
     Whole(&'static str),
+    /// A later release has written the file.
+    #[error(transparent)]
+    TooNew(#[from] TooNew),
 }
 
 /// A parsed line that has not yet been validated against the other lines.
@@ -42,18 +46,29 @@ struct ParsedNode {
 ///
 /// # Errors
 /// - Fails if a line is not in a format written by Redis 7.0 or by this node.
+/// - Fails if the file has a format level that this build does not support.
 /// - Fails if two nodes have the same ID or own the same slot.
 /// - Fails unless exactly one node is marked `myself`.
 /// - Fails if a replica owns slots.
 pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
+    // Any other line of a newer file could look like corruption.
+    let format =
+        text.lines().find_map(|line| line.strip_prefix("format ")).map_or(Ok(FORMAT_MIN), str::parse);
+    let format = format.map_err(|_| ParseNodesConfError::Whole("invalid format level"))?;
+    format::check(format)?;
+
     let mut nodes: Vec<ParsedNode> = Vec::new();
+    let mut in_sync_at_ms = None;
+    let mut is_restored = false;
     let (mut shards, mut state, mut epochs, mut log_term) = (BTreeMap::new(), None, None, None);
     let (mut transfers, mut moves) = (Transfers::new(), SlotMoves::default());
     for (index, line) in text.lines().enumerate() {
         let at_line = |what| ParseNodesConfError::Line { line: index + 1, what };
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         match words.as_slice() {
-            [] => {}
+            [] | ["format", _] => {}
+            ["inSyncAt", time] => in_sync_at_ms = Some(time.parse().map_err(|_| at_line("invalid time"))?),
+            ["restored"] => is_restored = true,
             ["shard", words @ ..] => {
                 let (id, shard) = extensions::parse_shard(words).map_err(at_line)?;
                 if shards.insert(id, shard).is_some() {
@@ -88,6 +103,9 @@ pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
     topology.me_mut().term = state.as_ref().map_or(Epoch::default(), |state: &PrimaryState| state.term);
     topology.primary_state = state;
     topology.log_term = log_term;
+    topology.format = format;
+    topology.is_restored = is_restored;
+    topology.in_sync_at_ms = in_sync_at_ms;
     topology.transfers = transfers;
     topology.primary_moves = moves;
     shards.into_iter().for_each(|(id, shard)| *topology.shard_mut(id) = shard);

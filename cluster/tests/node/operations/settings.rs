@@ -44,6 +44,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-config-file", "tests/node/operations/settings.rs"),
     ("cluster-databases", "tests/node/commands/databases.rs"),
     ("cluster-enabled", "tests/node/clustering/ownership.rs"),
+    ("cluster-machine-timeout", "../doc-service/tests/service/operations/machines/silent_machine.rs"),
     ("cluster-migration-barrier", "src/engine/failover/tests/scenarios.rs"),
     ("cluster-min-in-sync-copies", "src/engine/failover/tests/minimum.rs"),
     ("cluster-node-timeout", "tests/node/clustering/ownership.rs"),

@@ -5,16 +5,16 @@ use shared::resp::Value;
 
 /// The text of an `INFO` reply.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Info<'a>(&'a str);
+pub struct Info<'a>(&'a str);
 
 impl<'a> Info<'a> {
     /// Returns `None` if the reply is not a string, for example an error.
-    pub(crate) fn from_reply(reply: &'a Value) -> Option<Info<'a>> {
+    pub fn from_reply(reply: &'a Value) -> Option<Info<'a>> {
         reply.as_str().map(Info)
     }
 
     /// The value of a field.
-    pub(crate) fn field(self, name: &str) -> Option<&'a str> {
+    pub fn field(self, name: &str) -> Option<&'a str> {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 

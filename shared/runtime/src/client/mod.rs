@@ -45,7 +45,7 @@ pub mod encryption;
 pub mod error;
 pub mod fan_out;
 mod handle;
-pub(crate) mod info;
+pub mod info;
 pub mod near_cache;
 mod nodes;
 pub mod redirect;

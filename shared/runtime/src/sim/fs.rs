@@ -551,3 +551,12 @@ pub fn evict_cached(path: &Path) -> io::Result<()> {
 pub fn free_bytes(_: &Path) -> io::Result<u64> {
     Ok(writable_host().map_or(0, |_| u64::MAX))
 }
+
+/// Returns a word that distinguishes a file from copies of it. See [`SimHost::mark_files_copied`].
+///
+/// # Errors
+///
+/// Never fails.
+pub fn identity(_: &File) -> io::Result<String> {
+    Ok(SimHost::current().map_or(0, |host| host.file_generation()).to_string())
+}

@@ -54,6 +54,8 @@ struct State {
     written_back: AtomicU64,
     /// Maximum disk latency for a batch of writes, in microseconds.
     disk_us_max: AtomicU64,
+    /// Number of times that the machine's files were replaced by copies.
+    file_generation: AtomicU64,
     locked: Mutex<BTreeSet<PathBuf>>,
     /// Gauges reported by the process, by name.
     held: Mutex<BTreeMap<&'static str, usize>>,
@@ -138,6 +140,15 @@ impl SimHost {
     /// The latest gauge values reported by the process.
     pub fn gauges(&self) -> BTreeMap<&'static str, usize> {
         self.state.held.lock().clone()
+    }
+
+    /// Gives every file a new identity, as restoring them from a backup does.
+    pub fn mark_files_copied(&self) {
+        self.state.file_generation.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn file_generation(&self) -> u64 {
+        self.state.file_generation.load(Ordering::Relaxed)
     }
 
     /// Sets the state of the disk.

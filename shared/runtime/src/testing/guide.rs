@@ -1,5 +1,6 @@
 //! Runs the example commands in `docs/` on emulated machines, exactly as they are written.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -40,12 +41,18 @@ pub struct Servers {
     /// The emulated machines and network that the servers run on.
     pub machines: Machines,
     folder: TestDir,
+    /// The directory with each machine's binaries, unless it runs this build.
+    installed: BTreeMap<u8, PathBuf>,
 }
 
 impl Servers {
     /// Creates `count` servers. Call it once, inside [`machines::run_isolated`].
     pub fn new(count: u8) -> Servers {
-        let servers = Servers { machines: Machines::new(count), folder: TestDir::new("hosting") };
+        let servers = Servers {
+            machines: Machines::new(count),
+            folder: TestDir::new("hosting"),
+            installed: BTreeMap::new(),
+        };
         (0..count).for_each(|machine| {
             fs::create_dir(servers.data_dir(machine)).expect("failed to create the data directory")
         });
@@ -63,6 +70,14 @@ impl Servers {
             let file = self.folder.path().join(format!("hosts-{own}"));
             fs::write(file, format!("127.0.0.1 localhost\n{lines}")).expect("failed to write the hosts file");
         }
+    }
+
+    /// Makes a machine run the binaries in a directory from now on, or this build if `programs` is `None`.
+    pub fn install(&mut self, machine: u8, programs: Option<&Path>) {
+        match programs {
+            Some(programs) => self.installed.insert(machine, programs.to_owned()),
+            None => self.installed.remove(&machine),
+        };
     }
 
     /// A machine's data directory.
@@ -87,7 +102,8 @@ impl Servers {
         arguments.extend(
             ["unshare", "--uts", "sh", "-c", &format!("{named} && exec env {command}")].map(String::from),
         );
-        let programs = binary::workspace_binary(binary::SERVER).with_file_name("");
+        let this_build = binary::workspace_binary(binary::SERVER).with_file_name("");
+        let programs = self.installed.get(&machine).unwrap_or(&this_build);
         let path = format!("{}:{}:/usr/sbin", programs.display(), std::env::var("PATH").unwrap_or_default());
         let log = self.folder.path().join(format!("{:x}.log", crate::rng::random_u64()));
         Process::spawn_with(&binary::installed_binary("ip"), &arguments, &log, |ip| ip.env("PATH", path))

@@ -381,6 +381,7 @@ impl Shards {
             caught_up: self.disks[replica].log.len() == disk.log.len(),
         };
         LogStatus {
+            current_at_ms: None,
             store: Some(disk.store),
             offset: disk.log.len() as u64,
             whole: true,

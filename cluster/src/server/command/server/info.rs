@@ -75,7 +75,9 @@ fn server(node: &Node) -> Vec<(String, String)> {
     let uptime_s = rustidocs_runtime::time::now_ms().saturating_sub(node.started_ms) / 1_000;
     lines! {
         "redis_version" => REDIS_VERSION,
-        "rustidocs_version" => env!("CARGO_PKG_VERSION"),
+        "rustidocs_version" => shared::format::VERSION,
+        "format" => node.format(),
+        "format_max" => shared::format::FORMAT_MAX,
         "redis_mode" => if config.cluster_enabled { "cluster" } else { "standalone" },
         "os" => system::name(),
         "arch_bits" => usize::BITS,

@@ -260,6 +260,13 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
             if let Some(set) = engine.own_in_sync_set() {
                 line("in_sync_set", &format_args!("{}.{}", set.term, set.version));
             }
+            line("restored", &u8::from(engine.topology().is_restored));
+            if let Some(set) = engine.in_sync_set_before_restore() {
+                line("in_sync_set_before_restore", &format_args!("{}.{}", set.term, set.version));
+            }
+            if let Some(time_ms) = engine.topology().in_sync_at_ms {
+                line("in_sync_at_ms", &time_ms);
+            }
         });
     }
     let digests = &replication.digests;
