@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
 use rustidocs_runtime::{SIMULATED, clock};
 use rustix::process::{Resource, getrlimit, setrlimit};
+use shared::format::FORMAT_MAX;
 
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
@@ -19,12 +21,13 @@ use crate::api::sockets::listener;
 use crate::api::{http, redis};
 use crate::auth::{KeyLoadError, Keys, first_link};
 use crate::cli::{admin, backup};
-use crate::config::ServerSettings;
+use crate::config::{ServerSettings, replace_file};
 use crate::local_node::machine::{LocalMachine, check_not_wiped};
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::{Health, HealthProblem, ServiceStore};
+use crate::runtime::releases::{self, FORMAT_FILE, FormatError};
 use crate::service::Service;
 use crate::store::history::expiry::Retention;
 use crate::store::history::store::Store;
@@ -35,6 +38,9 @@ const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 /// Interval between checks of the service's stores.
 const STORE_CHECK_EVERY: Duration = Duration::from_secs(5);
 
+/// Interval between registrations of the service, before and after it has reached its highest format level.
+const REGISTER_EVERY: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(30)];
+
 /// Errors that can occur during service startup or shutdown.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
@@ -44,6 +50,9 @@ pub enum StartError {
     /// The service stopped with unsaved edits.
     #[error("stopped with unsaved edits ({0}); none of them were acknowledged as saved")]
     Unsaved(String),
+    /// This build cannot use the stored data.
+    #[error(transparent)]
+    Format(#[from] FormatError),
     /// The local node failed to start.
     #[error(transparent)]
     LocalNode(#[from] LocalNodeError),
@@ -90,6 +99,7 @@ pub async fn run_until(
     settings: ServerSettings,
     stop: impl Future<Output = &'static str>,
 ) -> Result<(), StartError> {
+    settings.data.as_deref().map(releases::check_data_dir).transpose()?;
     let certificate = settings.tls.clone().map(Certificate::read).transpose()?.map(Arc::new);
     let renewing = or_pending(certificate.clone().map(Certificate::reload_loop));
     let listen = settings.listen;
@@ -115,9 +125,12 @@ pub async fn run_until(
     let is_new = machine.is_some_and(|machine| machine.has_new_secret);
     let mut new_secret = settings.auth.secret_file.clone().filter(|_| is_new);
     let keys = Keys::open(&settings.auth, |path| new_secret = Some(path.to_owned())).await?;
+    // The cluster may need this to become available in the first place.
+    let mut recovering = Box::pin(or_pending(machine.map(recover_automatically)));
     let client = tokio::select! {
         biased;
         signal = &mut stop => return stopped_early(signal),
+        never = &mut recovering => match never {},
         client = connect(&settings, node.as_ref()) => client?,
     };
     let store = store.map(|store| store.with_copies_in(&client));
@@ -164,6 +177,8 @@ pub async fn run_until(
             "this machine was declared dead and removed from the cluster; shutting down"
         ),
         never = Box::pin(watch_index(&service, machine)) => match never {},
+        error = Box::pin(register(&service, machine, address.port())) => return Err(error.into()),
+        never = &mut recovering => match never {},
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
@@ -200,6 +215,7 @@ fn stopped_early(signal: &str) -> Result<(), StartError> {
 /// Fails if the cluster is unreachable, the archive is unusable, or a document was skipped.
 pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(async {
+        settings.data.as_deref().map(releases::check_data_dir).transpose()?;
         let mut node = None;
         if let Some(data) = &settings.data
             && LocalNode::find_running(data).await?.is_none()
@@ -300,6 +316,39 @@ async fn run_backups(
     }
 }
 
+async fn recover_automatically(machine: &LocalMachine) -> Infallible {
+    admin::recover_automatically(&machine.client(), |name| name == machine.name).await
+}
+
+/// Keeps this service in the cluster's list of releases. Returns if the others have started using a format
+/// that it does not support, which happens only if it was unreachable for a long time.
+async fn register(service: &Service, machine: Option<&LocalMachine>, port: u16) -> FormatError {
+    let name = machine_name(machine);
+    loop {
+        let level = match releases::register(&service.client, &name, port).await {
+            Ok(level) => Some(level),
+            Err(error @ FormatError::TooNew(_)) => return error,
+            Err(error) => {
+                tracing::debug!(%error, "failed to register this service");
+                None
+            }
+        };
+        if let Some((data, level)) = service.data.as_deref().zip(level) {
+            record_format(data, level);
+        }
+        sleep(REGISTER_EVERY[usize::from(level == Some(FORMAT_MAX))]).await;
+    }
+}
+
+/// Marks the data directory, so that an older build refuses it before starting a node.
+fn record_format(data: &Path, level: u32) {
+    if releases::check_data_dir(data).is_ok_and(|recorded| recorded < level)
+        && let Err(error) = replace_file(&data.join(FORMAT_FILE), &format!("{level}\n"))
+    {
+        tracing::warn!(%error, "failed to record the data directory's format level");
+    }
+}
+
 fn machine_name(machine: Option<&LocalMachine>) -> String {
     let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
     machine.map_or_else(host, |machine| machine.name.clone())
@@ -355,9 +404,15 @@ fn open_file_limit() -> usize {
     limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
-/// Connects to the cluster, and compares clocks before anything is given a timestamp.
+/// Connects to the cluster, checks its format, and compares clocks before anything is given a timestamp.
 async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let client = wait_for_cluster(settings, node).await?;
+    // A shard that is down must not keep the service from serving the others. `register` checks again.
+    if let Ok(Err(error @ FormatError::TooNew(_))) =
+        timeout(SETTLE_DEADLINE, releases::check_cluster(&client)).await
+    {
+        return Err(error.into());
+    }
     clock::compare_with(&client.config(), &nodes(&client)).await;
     Ok(client)
 }

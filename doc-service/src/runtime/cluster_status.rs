@@ -44,7 +44,7 @@ pub struct NodeStatus {
     pub slots: SlotSet,
     /// True if the node has been unreachable for longer than the node timeout (PFAIL or FAIL).
     pub is_failed: bool,
-    /// The node's `INFO replication persistence memory` output, or `None` if the node does not respond.
+    /// The node's `INFO` output, or `None` if the node does not respond.
     pub info: Option<String>,
 }
 
@@ -92,7 +92,21 @@ impl NodeStatus {
 
     /// Returns the term and version of the latest in-sync set that the node knows, if it is a member.
     pub fn in_sync_set(&self) -> Option<(u64, u64)> {
-        let (term, version) = self.field("in_sync_set")?.split_once('.')?;
+        self.term_and_version("in_sync_set")
+    }
+
+    /// Returns true if the node started from a copy of its directory, and has not been in sync since.
+    pub fn is_restored(&self) -> bool {
+        self.field("restored") == Some("1")
+    }
+
+    /// Returns what [`NodeStatus::in_sync_set`] would return if the node had not been restored.
+    pub fn in_sync_set_before_restore(&self) -> Option<(u64, u64)> {
+        self.term_and_version("in_sync_set_before_restore")
+    }
+
+    fn term_and_version(&self, field: &str) -> Option<(u64, u64)> {
+        let (term, version) = self.field(field)?.split_once('.')?;
         Some((term.parse().ok()?, version.parse().ok()?))
     }
 
@@ -138,7 +152,8 @@ async fn query_nodes(config: &ClientConfig, failed_max: Duration) -> Result<Vec<
     }
     let (mut nodes, _) = select_ok((0..).zip(&config.seeds).map(ask)).await?;
     let infos = nodes.iter().map(|node| {
-        let info = query_text(config, &node.address, &["INFO", "replication", "persistence", "memory"]);
+        let info =
+            query_text(config, &node.address, &["INFO", "server", "replication", "persistence", "memory"]);
         timeout(if node.is_failed { failed_max } else { ANSWER_MAX }, info)
     });
     let infos = join_all(infos).await;
@@ -182,11 +197,7 @@ pub(super) async fn report(config: &ClientConfig) -> (Vec<NodeStatus>, ClusterRe
         Ok(nodes) => nodes,
         Err(why) => return (Vec::new(), ClusterReport { risk: Some(why), ..ClusterReport::default() }),
     };
-    let read = async |command: &'static str, key: &'static str| {
-        let slot = Slot::for_key(key.as_bytes());
-        let owner = nodes.iter().find(|node| node.slots.contains(slot) && node.info.is_some())?;
-        timeout(ANSWER_MAX, config.query_node(&owner.address, &[command, key])).await.ok()?.ok()
-    };
+    let read = |command, key| read_key(config, &nodes, command, key);
     let outages = join_all(ServiceStore::ALL.iter().map(|store| read("SMEMBERS", store.outages_key())));
     let (last_backup, outages) = tokio::join!(biased; read("GET", LAST_BACKUP_KEY), outages);
     let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok()).map(Timestamp::from_millis);
@@ -200,6 +211,18 @@ pub(super) async fn report(config: &ClientConfig) -> (Vec<NodeStatus>, ClusterRe
     problems.extend(clock::wrong_clocks().iter().map(|clock| problems::wrong_clock(clock, &nodes)));
     let machines = machines(&nodes);
     (nodes, ClusterReport { machines, risk, last_backup, problems })
+}
+
+/// Runs a command on the owner of a key. Unlike a client, this does not wait for a shard that is down.
+pub(super) async fn read_key(
+    config: &ClientConfig,
+    nodes: &[NodeStatus],
+    command: &str,
+    key: &str,
+) -> Option<Value> {
+    let slot = Slot::for_key(key.as_bytes());
+    let owner = nodes.iter().find(|node| node.slots.contains(slot) && node.info.is_some())?;
+    timeout(ANSWER_MAX, config.query_node(&owner.address, &[command, key])).await.ok()?.ok()
 }
 
 fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {

@@ -15,6 +15,7 @@ use rustidocs_runtime::time::{Duration, Instant, sleep_until, timeout};
 use tokio::sync::{Notify, watch};
 
 use super::cluster_status;
+use super::releases::{self, ReleaseReport};
 use super::{problems, readiness};
 
 /// Timeout for querying the primaries' settings and cluster state.
@@ -84,6 +85,8 @@ pub struct HealthReport {
     pub cluster: ClusterReport,
     /// True until this machine's copies have caught up for the first time since it started.
     pub is_catching_up: bool,
+    /// The versions that are running.
+    pub releases: ReleaseReport,
 }
 
 /// The cluster's health, as observed by this service.
@@ -116,6 +119,7 @@ impl Health {
                 shard_errors: Vec::new(),
                 cluster,
                 is_catching_up: false,
+                releases: ReleaseReport::default(),
             }),
             store_problems: Mutex::default(),
         }
@@ -163,7 +167,12 @@ impl Health {
 
     /// Queries every node, and verifies that every shard can save a test write.
     pub async fn check(&self) -> HealthReport {
-        let (shards, (nodes, mut cluster)) = tokio::join!(biased; self.check_shards(), self.query_nodes());
+        let status = async {
+            let (nodes, cluster) = self.query_nodes().await;
+            let releases = releases::report(&self.client.config(), &nodes).await;
+            (nodes, cluster, releases)
+        };
+        let (shards, (nodes, mut cluster, releases)) = tokio::join!(biased; self.check_shards(), status);
         cluster.problems.extend(self.store_problems.lock().values().cloned());
         let (mut guarantees, mut shard_errors) = (Vec::new(), Vec::new());
         for (primary, result) in shards {
@@ -187,7 +196,7 @@ impl Health {
         if !is_catching_up && shard_errors.is_empty() {
             *starting = None;
         }
-        HealthReport { saved, shard_errors, cluster, is_catching_up }
+        HealthReport { saved, shard_errors, cluster, is_catching_up, releases }
     }
 
     /// Returns the problems that nodes and services have reported, without performing test writes.

@@ -80,6 +80,8 @@ pub struct SampledMetrics {
     pub disk: Option<(u64, u64)>,
     /// The status of the cluster's machines.
     pub cluster: Option<ClusterReport>,
+    /// The versions that are running.
+    pub releases: super::releases::ReleaseReport,
 }
 
 /// Returns the free and total space, in bytes, on the disk that contains a directory.
@@ -123,6 +125,7 @@ impl SampledMetrics {
                 cluster.map(|it| it.risk.is_some().into()),
             ),
             ("last_backup_timestamp_seconds", "Time of the last verified backup", backup_s),
+            ("format", "Format level in use", self.releases.format.map(u64::from)),
         ] {
             let (Some(value), gauge) = (value, Gauge::<i64>::default()) else { continue };
             gauge.set(number(value));
@@ -150,6 +153,17 @@ impl SampledMetrics {
             problems.get_or_create(&[("machine", problem.machine.clone()), ("kind", kind)]).set(1);
         }
         registry.register("problem", "1 for each current problem, by machine at fault", problems);
+        let releases = Family::<[(&str, String); 4], Gauge>::default();
+        for release in self.releases.releases {
+            let labels = [
+                ("machine", release.machine),
+                ("program", release.program),
+                ("version", release.version),
+                ("format_max", release.format_max.to_string()),
+            ];
+            releases.get_or_create(&labels).set(1);
+        }
+        registry.register("release", "1 for each program that runs in the cluster, by version", releases);
         let meaning = vec![("meaning", self.saved_meaning)];
         registry.register(
             "saved",

@@ -4,7 +4,7 @@
 //!
 //! - [`selection`]: the two tiers, and which tests a command line selects.
 //! - [`requirements`]: tests that cannot run on this machine. [`timings`]: the slowest tests.
-//! - [`fuzz`]: the fuzz targets. [`s3`]: the tests against S3 servers.
+//! - [`fuzz`]: the fuzz targets. [`s3`]: the tests against S3 servers. [`upgrade`]: a rolling upgrade.
 
 #[cfg(test)]
 mod environment_test;
@@ -13,6 +13,7 @@ mod requirements;
 mod s3;
 mod selection;
 mod timings;
+mod upgrade;
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -51,6 +52,8 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         }
         [flag, units @ ..] if flag == "--redis-suite" => return redis_suite::test(units),
         [flag, targets @ ..] if flag == "--fuzz" => return fuzz::test(targets),
+        [flag, revision] if flag == "--upgrade" => return upgrade::test(revision),
+        [flag] if flag == "--upgrade" => return Err("--upgrade requires the commit to upgrade from".into()),
         [flag] if flag == "--other-servers" => (Purpose::SystemTests, test_against_other_servers),
         [flag] if flag == "--openapi" => (Purpose::SystemTests, openapi::test),
         [flag] if flag == "--peers" => (Purpose::SystemTests, openapi::test_peers),

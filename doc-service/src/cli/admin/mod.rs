@@ -11,6 +11,7 @@ mod probe;
 mod recover;
 
 pub(crate) use machines::wait_until_removed;
+pub use recover::recover_automatically;
 
 use crate::config::AdminTask;
 use crate::runtime::fetch::Failure;

@@ -3,6 +3,8 @@
 
 mod lost_disk;
 mod partial_failures;
+mod rolling_upgrade;
+mod silent_machine;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -52,7 +54,11 @@ struct Deployment {
 impl Deployment {
     /// Starts the first machine with this command, and creates an administrator's token.
     fn new(start: &str) -> Deployment {
-        let (servers, [link]) = (Servers::new(4), commands("Invite users"));
+        Deployment::on(Servers::new(4), start)
+    }
+
+    fn on(servers: Servers, start: &str) -> Deployment {
+        let [link] = commands("Invite users");
         let services = [Some(servers.start_server(0, start)), None, None, None];
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
@@ -68,13 +74,17 @@ impl Deployment {
         team.stop(0);
         team.servers.run(&copy);
         team.services[0] = Some(team.servers.start_server(0, &first));
-        for person in 0..PEOPLE {
-            let addresses = (0..4).map(|machine| team.address(machine)).collect();
-            let typing =
-                write(person, addresses, team.token.clone(), team.record.clone(), team.is_done.clone());
-            team.people.spawn_on(typing, team.runtime.handle());
-        }
+        team.add_typists();
         team
+    }
+
+    fn add_typists(&mut self) {
+        for person in 0..PEOPLE {
+            let addresses = (0..4).map(|machine| self.address(machine)).collect();
+            let typing =
+                write(person, addresses, self.token.clone(), self.record.clone(), self.is_done.clone());
+            self.people.spawn_on(typing, self.runtime.handle());
+        }
     }
 
     /// Scales from one machine to three while users are typing.
@@ -169,6 +179,21 @@ impl Deployment {
             }
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
             std::thread::sleep(TYPING_PAUSE);
+        }
+    }
+
+    /// Waits until this many machines have equal shares of the slots, and every shard has two replicas.
+    fn wait_until_balanced(&self, machine: u8, machines: usize) {
+        let deadline = Instant::now() + 3 * wait::TIMEOUT;
+        loop {
+            let mut report = self.request(machine, "GET /cluster", None).json();
+            if let Some(listed) = report["machines"].as_array_mut() {
+                listed.retain(|machine| machine["is_up"] == true);
+            }
+            if is_balanced(&report, machines) && count_linked_replicas(&report) == 2 * machines {
+                return;
+            }
+            assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
         }
     }
 
@@ -386,14 +411,7 @@ fn last_machine_recovers_after_losing_the_majority() {
             std::fs::write(settings, "cluster-replica-no-failover yes\n").unwrap();
             team.join(machine, 0);
         }
-        let deadline = Instant::now() + 3 * wait::TIMEOUT;
-        loop {
-            let report = team.request(2, "GET /cluster", None).json();
-            if is_balanced(&report, 4) && count_linked_replicas(&report) == 8 {
-                break;
-            }
-            assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
-        }
+        team.wait_until_balanced(2, 4);
         assert!(team.servers.try_run(2, &report).unwrap_err().contains("nothing to recover"));
         // The documents are not edited, because the last service would then open them to finish the work of
         // the failed one, and would later save them from its memory.
@@ -427,7 +445,9 @@ fn last_machine_recovers_after_losing_the_majority() {
         });
         assert!(losses.contains("slots have no remaining copy"), "{losses}");
         assert_eq!(team.request(2, "GET /healthz", None).status, 503);
-        println!("{losses}\n{}", team.servers.try_run(2, &recover).unwrap());
+        assert!(losses.contains("was last known to be in sync at 20"), "{losses}");
+        let recovery = team.servers.try_run(2, &recover).unwrap();
+        println!("{losses}\n{recovery}");
         team.servers.machines.reconnect(0);
         team.servers.machines.reconnect(1);
         assert!(team.servers.try_run(0, &first).unwrap_err().contains("removed from the cluster"));
@@ -438,7 +458,12 @@ fn last_machine_recovers_after_losing_the_majority() {
         let is_listed = |id: &&String| listed["data"].as_array().unwrap().iter().any(|it| it["id"] == **id);
         let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
         assert!((2..=kept.len()).contains(&lost.len()), "one of four shards should be lost: {lost:?}");
+        let outdated: Vec<&str> =
+            recovery.lines().filter_map(|line| line.strip_prefix("Possibly outdated document: ")).collect();
+        assert!((1..kept.len()).contains(&outdated.len()), "one shard kept its primary: {outdated:?}");
         for id in kept {
+            let info = team.request(2, &format!("GET /documents/{id}"), None).json();
+            assert_eq!(info["quarantined"] == true, outdated.contains(&id.as_str()), "{info}");
             assert_eq!(team.append(2, id, " new"), 200);
             assert_eq!(
                 team.request(2, &format!("GET /documents/{id}/content?as=text"), None).body,

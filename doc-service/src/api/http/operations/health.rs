@@ -46,7 +46,8 @@ pub async fn healthz(
     let may_know = caller.is_ok_and(|Caller(_, claims, _)| {
         service.auth.require_global_role(&claims, AccessRole::Admin).is_ok()
     });
-    let HealthReport { saved, shard_errors, cluster, is_catching_up } = service.health.request_check().await;
+    let HealthReport { saved, shard_errors, cluster, is_catching_up, releases } =
+        service.health.request_check().await;
     let problems = cluster.problems;
     let saved = saved.map_err(|error| {
         let causes = problems.iter().filter(|it| it.kind != ProblemKind::NotSaving);
@@ -77,6 +78,8 @@ pub async fn healthz(
             health["damage"] = damage.into();
         }
         health["problems"] = json!(problems);
+        health["releases"] = json!(releases.releases);
+        health["format"] = releases.format.into();
         let age_ms = cluster.last_backup.map(|time| now_ms().saturating_sub(time.as_millis()));
         health["last_backup_age_seconds"] = age_ms.map(|ms| ms / 1_000).into();
     }
@@ -99,13 +102,15 @@ pub async fn metrics(Caller(service, claims, _): Caller) -> HttpResult<impl Into
     let check = timeout(READINGS_MAX, service.health.request_check());
     let (documents, report) = tokio::join!(biased; timeout(READINGS_MAX, count), check);
     // A slow check continues in the background, and the next scrape reports its result.
-    let HealthReport { saved, cluster, .. } = report.unwrap_or_else(|_| service.health.last_check());
+    let HealthReport { saved, cluster, releases, .. } =
+        report.unwrap_or_else(|_| service.health.last_check());
     let text = service.metrics.text(SampledMetrics {
         saved_meaning: saved.map_or_else(|_| "saving is unavailable".to_owned(), |it| it.to_string()),
         documents: documents.ok().and_then(|count| count.ok()?.as_int()?.try_into().ok()),
         room_bytes: service.memory.reserved() as u64,
         disk: service.data.as_deref().and_then(|data| disk_bytes(data).ok()),
         cluster: Some(cluster).filter(|it| !it.machines.is_empty()),
+        releases,
     });
     Ok(([(CONTENT_TYPE, crate::runtime::metrics::MEDIA_TYPE)], text))
 }

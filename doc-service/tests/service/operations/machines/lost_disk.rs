@@ -1,4 +1,8 @@
-//! One machine loses its disk while another one is stopped for maintenance.
+//! One machine loses its disk, or is restored from a copy, while another one is down.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use rustidocs_runtime::testing::guide::{NAMES, commands};
 use rustidocs_runtime::testing::machines::run_isolated;
@@ -21,25 +25,8 @@ impl Deployment {
         });
     }
 
-    /// Follows the guide for a machine that has lost its disk together with most of the primaries.
-    fn recover_without_loss(&self, machine: u8, wiped: u8) {
-        let [report, _] = commands("Recover");
-        let dead = format!("--dead {}", NAMES[usize::from(wiped)]);
-        // The command declines while a machine is still starting or joining.
-        let output = wait::until_some("the cluster is recovered", || {
-            match self.servers.try_run(machine, &format!("{report} {dead}")) {
-                Err(why) if why.contains("nothing was changed") || why.ends_with("try again") => None,
-                result => Some(result.unwrap()),
-            }
-        });
-        println!("{output}");
-        assert_eq!(output.matches("It has all saved edits.").count(), 2);
-    }
-}
-
-#[test]
-fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
-    run_isolated(|| {
+    /// Starts three machines, and creates documents in all shards.
+    fn with_documents() -> (Deployment, Vec<String>) {
         let [_, first, ..] = commands::<5>("Add machines");
         let mut team = Deployment::new(&first);
         team.join(1, 0);
@@ -47,12 +34,43 @@ fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
         team.wait_until_fault_tolerant(0);
         let ids = Vec::from_iter(('a'..='r').map(String::from));
         for id in &ids {
-            assert_eq!(
-                team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": id }))).status,
-                201
-            );
+            let document = json!({ "kind": "text", "id": id });
+            assert_eq!(team.request(0, "POST /documents", Some(document)).status, 201);
         }
+        (team, ids)
+    }
 
+    /// Starts a machine without waiting for the cluster.
+    fn start_again(&mut self, machine: u8) {
+        self.servers.machines.reconnect(machine);
+        self.services[usize::from(machine)] = Some(self.servers.start(machine, &Deployment::start_command()));
+    }
+
+    fn assert_contents(&self, machine: u8, ids: &[String], expected: &str) {
+        for id in ids {
+            let text = self.request(machine, &format!("GET /documents/{id}/content?as=text"), None).body;
+            assert_eq!(text, expected, "{id}");
+        }
+    }
+
+    /// Copies a stopped machine's data directory, and returns the path of the copy.
+    fn copy_data_dir(&self, machine: u8) -> PathBuf {
+        let data = self.servers.data_dir(machine);
+        let copy = data.with_extension("copy");
+        assert!(Command::new("cp").arg("-a").arg(&data).arg(&copy).status().unwrap().success());
+        copy
+    }
+
+    fn restore_data_dir(&self, machine: u8, copy: &Path) {
+        fs::remove_dir_all(self.servers.data_dir(machine)).unwrap();
+        fs::rename(copy, self.servers.data_dir(machine)).unwrap();
+    }
+}
+
+#[test]
+fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
+    run_isolated(|| {
+        let (mut team, ids) = Deployment::with_documents();
         let mut expected = String::new();
         let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
         for [stopped, mut wiped, mut healthy] in orders.into_iter().take(cases(1, orders.len())) {
@@ -76,10 +94,10 @@ fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
             team.power_off(wiped);
             assert_eq!(team.request(healthy, "GET /healthz", None).status, 503, "one disk must not save");
 
-            std::fs::remove_dir_all(team.servers.data_dir(wiped)).unwrap();
+            fs::remove_dir_all(team.servers.data_dir(wiped)).unwrap();
             team.servers.machines.reconnect(wiped);
             // The new nodes then answer at the addresses of the lost ones.
-            let rejoins_first = stopped != 1;
+            let rejoins_first = stopped != 1 || loses_majority;
             if rejoins_first {
                 team.services[usize::from(wiped)] =
                     Some(team.servers.start(wiped, &team.join_command(healthy)));
@@ -88,21 +106,59 @@ fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
                     log[logged..].contains("a different node responded")
                 });
             }
-            team.services[usize::from(stopped)] =
-                Some(team.servers.start(stopped, &Deployment::start_command()));
-            if loses_majority {
-                team.recover_without_loss(healthy, wiped);
-            }
+            team.start_again(stopped);
             team.wait_until_saving(healthy);
             if !rejoins_first {
                 team.join(wiped, healthy);
             }
             team.wait_until_fault_tolerant(healthy);
             team.wait_until_saving(wiped);
-            for id in &ids {
-                let text = team.request(stopped, &format!("GET /documents/{id}/content?as=text"), None).body;
-                assert_eq!(text, expected, "{id}");
-            }
+            team.assert_contents(stopped, &ids, &expected);
         }
+    });
+}
+
+#[test]
+fn restored_machine_does_not_form_a_majority_with_an_outdated_one() {
+    run_isolated(|| {
+        let (mut team, ids) = Deployment::with_documents();
+        // Without a handover, the copy shows a primary that is in sync with both other machines.
+        team.power_off(1);
+        let copy = team.copy_data_dir(1);
+        team.restart(1);
+        team.wait_until_fault_tolerant(1);
+
+        team.power_off(0);
+        team.wait_until_saving(2);
+        for id in &ids {
+            assert_eq!(team.append(1, id, "saved"), 200);
+        }
+        team.power_off(1);
+        team.power_off(2);
+        team.restore_data_dir(1, &copy);
+
+        team.start_again(0);
+        team.start_again(1);
+        let [report, _] = commands("Recover");
+        let plan = wait::until_some("the plan is shown", || {
+            let plan = team.servers.try_run(0, &report).unwrap_err();
+            plan.contains("--dead three.example,two.example").then_some(plan)
+        });
+        assert!(plan.contains("Later edits may be lost"), "{plan}");
+
+        team.start_again(2);
+        team.wait_for_doctor(2, "can survive the loss of any one machine");
+        team.assert_contents(2, &ids, "saved");
+
+        // A cluster that is moved to new disks as a whole needs no command either.
+        for machine in 0..3 {
+            team.power_off(machine);
+        }
+        for machine in 0..3 {
+            team.restore_data_dir(machine, &team.copy_data_dir(machine));
+            team.start_again(machine);
+        }
+        team.wait_for_doctor(0, "can survive the loss of any one machine");
+        team.assert_contents(0, &ids, "saved");
     });
 }
