@@ -1,8 +1,9 @@
-//! Forms a six-node cluster using redis-cli's commands, and waits for it to recover.
+//! Forms the cluster using redis-cli's commands, and waits for it to recover.
 
 use std::rc::Rc;
 use std::time::Duration;
 
+use shared::format::FORMAT_MAX;
 use shared::limits::SLOTS;
 use shared::resp::value::Value;
 use tokio::task::spawn_local;
@@ -12,7 +13,7 @@ use crate::link::NodeConnection;
 use crate::plan::SimFault;
 use crate::reshard;
 use crate::trace;
-use crate::world::{NODES, PORT, PRIMARIES, World};
+use crate::world::{PORT, PRIMARIES, World};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 const LOOK: Duration = Duration::from_millis(100);
@@ -58,13 +59,21 @@ pub(crate) async fn form_cluster(world: &Rc<World>) -> Result<(), String> {
         let ip = turmoil::lookup(name.as_str()).to_string();
         require_command(&names[0], &["CLUSTER", "MEET", &ip, &PORT.to_string()]).await?;
     }
-    wait_until(&names, |info, _| info.contains("cluster_known_nodes:6") && info.contains("cluster_state:ok"))
-        .await;
+    wait_until(&names, |info, _| info.contains("cluster_state:ok")).await;
     for (index, name) in names.iter().enumerate().skip(PRIMARIES) {
         let id = query_text(&names[index % PRIMARIES], &["CLUSTER", "MYID"]).await.ok_or("no id")?;
         require_command(name, &["CLUSTER", "REPLICATE", &id]).await?;
     }
     wait_until(&names, is_settled).await;
+
+    // A node recognizes a copy of its directory only once its `nodes.conf` has the current format.
+    let format = format!("format:{FORMAT_MAX}\r");
+    for name in &names {
+        while !query_text(name, &["INFO", "server"]).await.is_some_and(|info| info.contains(&format)) {
+            sleep(LOOK).await;
+        }
+        require_command(name, &["CLUSTER", "SAVECONFIG"]).await?;
+    }
     Ok(())
 }
 
@@ -83,7 +92,7 @@ pub(crate) async fn run_admin_command(world: &Rc<World>, order: &SimFault) {
             let Some(id) = query_text(name(*to), &["CLUSTER", "MYID"]).await else { return };
             let (from, until) = (first.to_string(), (first + count - 1).to_string());
             let argv = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &from, &until, "NODE", &id];
-            for node in (0..NODES).filter(|node| node != to) {
+            for node in (0..world.plan.nodes()).filter(|node| node != to) {
                 if try_command(name(node), &argv).await {
                     world.leaving.set((*first, *count, trace::now() + HURRY));
                     world.count("migrations");
@@ -112,14 +121,16 @@ async fn require_command(name: &str, argv: &[&str]) -> Result<(), String> {
     }
 }
 
-/// Waits until the predicate `so` is true for every node's `CLUSTER INFO` and `INFO replication` output.
+/// Waits until every node knows all the others, and the predicate `so` is true for its `CLUSTER INFO` and
+/// `INFO replication` output.
 async fn wait_until(names: &[String], so: impl Fn(&str, &str) -> bool) {
+    let known_nodes = format!("cluster_known_nodes:{}", names.len());
     loop {
         let mut all = true;
         for name in names {
             let cluster = query_text(name, &["CLUSTER", "INFO"]).await.unwrap_or_default();
             let replication = query_text(name, &["INFO", "replication"]).await.unwrap_or_default();
-            all &= so(&cluster, &replication);
+            all &= cluster.contains(&known_nodes) && so(&cluster, &replication);
         }
         if all {
             return;
@@ -132,10 +143,7 @@ async fn wait_until(names: &[String], so: impl Fn(&str, &str) -> bool) {
 fn is_settled(cluster: &str, replication: &str) -> bool {
     let in_sync = replication.contains("role:master")
         || replication.contains("master_link_status:up") && replication.contains("master_sync_in_progress:0");
-    cluster.contains("cluster_state:ok")
-        && cluster.contains("cluster_slots_ok:16384")
-        && cluster.contains("cluster_known_nodes:6")
-        && in_sync
+    cluster.contains("cluster_state:ok") && cluster.contains("cluster_slots_ok:16384") && in_sync
 }
 
 /// Waits until the cluster has recovered from all faults and every replica matches its primary.
@@ -203,5 +211,5 @@ async fn replicas_caught_up(names: &[String]) -> bool {
             replicas += 1;
         }
     }
-    replicas == NODES - PRIMARIES
+    replicas == names.len() - PRIMARIES
 }

@@ -8,7 +8,7 @@ use turmoil::Sim;
 
 use crate::network::{self, Network};
 use crate::plan::{ScheduledFault, SimFault};
-use crate::world::{DesktopHost, NODES, PRIMARIES, World, nodes_on_server};
+use crate::world::{DesktopHost, SERVERS, World, nodes_on_server};
 use crate::{machine, trace};
 
 /// Maximum message latency when no fault is active, in milliseconds.
@@ -55,7 +55,8 @@ impl Faults {
 
     /// Restarts the nodes that have stopped after a disk failure.
     pub(crate) fn restart_stopped_nodes(&self, sim: &mut Sim<'_>) {
-        for node in (0..NODES).filter(|node| self.world.machines[*node].must_restart.take()) {
+        for node in (0..self.world.plan.nodes()).filter(|node| self.world.machines[*node].must_restart.take())
+        {
             self.kill(sim, node, Duration::ZERO);
         }
     }
@@ -72,13 +73,13 @@ impl Faults {
         }
     }
 
-    /// True if each server runs one primary, and that primary's replica is in sync.
+    /// True if each server runs one primary, and that primary's replicas are in sync.
     fn is_healthy(&self) -> bool {
-        (0..PRIMARIES).all(|server| {
-            matches!(
-                nodes_on_server(server).map(|node| self.world.machines[node].in_sync.get()),
-                [2, 0] | [0, 2]
-            )
+        let copies = self.world.plan.copies;
+        (0..SERVERS).all(|server| {
+            let sets =
+                nodes_on_server(server, copies).into_iter().map(|it| self.world.machines[it].in_sync.get());
+            sets.filter(|size| *size > 0).eq([copies])
         })
     }
 
@@ -86,7 +87,7 @@ impl Faults {
     fn hosts_on_server(&self, server: usize) -> Vec<usize> {
         let service = self.world.services.get(server);
         let service = service.and_then(|service| self.names.iter().position(|name| *name == service.name));
-        nodes_on_server(server).into_iter().chain(service).collect()
+        nodes_on_server(server, self.world.plan.copies).into_iter().chain(service).collect()
     }
 
     /// Repairs all faults.
@@ -100,6 +101,7 @@ impl Faults {
         trace::record("plan", format_args!("{:?} for {:?}", planned.fault, planned.lasts));
         self.number += 1;
         let machine = |node: usize| &self.world.machines[node];
+        let nodes = self.world.plan.nodes();
         match &planned.fault {
             SimFault::Kill(node) => return self.kill(sim, *node, now + planned.lasts),
             SimFault::KillService(number) => {
@@ -117,7 +119,7 @@ impl Faults {
                 }
             }
             SimFault::Blackout => {
-                if !self.cut_power(sim, &std::array::from_fn::<usize, NODES, _>(|node| node)) {
+                if !self.cut_power(sim, &Vec::from_iter(0..nodes)) {
                     return;
                 }
             }
@@ -133,6 +135,14 @@ impl Faults {
                     self.world.machines[*node].wipe.set(true);
                 }
             }
+            SimFault::LoseDisk(node) => {
+                if !self.cut_power(sim, &[*node]) {
+                    return;
+                }
+                self.world.count("lost disks");
+                self.world.machines[*node].wipe.set(true);
+                self.world.machines[*node].host.mark_files_copied();
+            }
             SimFault::BrokenDisk(node) => machine(*node).host.set_disk_state(Disk::Broken),
             SimFault::FullDisk(node) => machine(*node).host.set_disk_state(Disk::Full),
             SimFault::HungDisk(node) => machine(*node).host.set_disk_state(Disk::Hung),
@@ -140,7 +150,10 @@ impl Faults {
             SimFault::Freeze(node) | SimFault::Throttle(node, _) => machine(*node).host.freeze(),
             SimFault::AwaitHealth => return,
             SimFault::Backup(node) => return machine(*node).backup.borrow_mut().is_due = true,
-            SimFault::Restore(node) => {
+            SimFault::Restore(node) | SimFault::RollBack(node) => {
+                if matches!(planned.fault, SimFault::Restore(_)) {
+                    machine(*node).host.mark_files_copied();
+                }
                 self.world.count("restored");
                 machine(*node).backup.borrow_mut().must_restore = true;
                 return self.kill(sim, *node, now + planned.lasts);
@@ -151,11 +164,11 @@ impl Faults {
                 self.network.block(self.number, links, sim, &self.names);
             }
             SimFault::Partition(group) => {
-                let everybody = if group.len() * 2 > NODES { NODES } else { self.names.len() };
+                let everybody = if group.len() * 2 > nodes { nodes } else { self.names.len() };
                 self.network.block(self.number, network::crossing_links(group, everybody), sim, &self.names);
             }
             SimFault::OneWay { group, out } => {
-                self.network.block(self.number, network::one_way_links(group, *out), sim, &self.names);
+                self.network.block(self.number, network::one_way_links(group, *out, nodes), sim, &self.names);
             }
             SimFault::Latency(ms) => sim.set_max_message_latency(Duration::from_millis(*ms)),
             SimFault::Clock(node, ms) => machine(*node).host.set_clock_offset_ms(*ms),
@@ -170,11 +183,12 @@ impl Faults {
     fn repair(&mut self, sim: &mut Sim<'_>, number: u64, fault: &SimFault) {
         trace::record("plan", format_args!("repaired: {fault:?}"));
         match fault {
-            SimFault::Power(node) | SimFault::Wipe(node) | SimFault::Flip(node, _) => {
-                self.restore_power(sim, number, &[*node])
-            }
+            SimFault::Power(node)
+            | SimFault::Wipe(node)
+            | SimFault::LoseDisk(node)
+            | SimFault::Flip(node, _) => self.restore_power(sim, number, &[*node]),
             SimFault::Blackout => {
-                self.restore_power(sim, number, &std::array::from_fn::<usize, NODES, _>(|node| node));
+                self.restore_power(sim, number, &Vec::from_iter(0..self.world.plan.nodes()));
             }
             SimFault::BrokenDisk(node) | SimFault::FullDisk(node) | SimFault::HungDisk(node) => {
                 self.world.machines[*node].host.set_disk_state(Disk::Healthy);
@@ -191,6 +205,7 @@ impl Faults {
             | SimFault::AwaitHealth
             | SimFault::Backup(_)
             | SimFault::Restore(_)
+            | SimFault::RollBack(_)
             | SimFault::KillService(_)
             | SimFault::KillDesk(_)
             | SimFault::Failover(..)

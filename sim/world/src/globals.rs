@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use crate::bootstrap::query;
 use crate::link::NodeConnection;
 use crate::trace;
-use crate::world::{NODES, PRIMARIES, SimStage, World};
+use crate::world::{PRIMARIES, SimStage, World};
 
 const TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum pause between changes, in milliseconds.
@@ -26,7 +26,7 @@ pub(crate) async fn run(world: Rc<World>) {
     let mut sent = 0;
     while world.stage.get() == SimStage::Load {
         sent += 1;
-        let (node, name) = (rng.below(NODES as u64) as usize, format!("global{sent}"));
+        let (node, name) = (rng.below(world.plan.nodes() as u64) as usize, format!("global{sent}"));
         let is_saved = add(&world.machines[node].name, &name).await == Some(true);
         trace::record("globals", format_args!("{name} on {} saved: {is_saved}", world.machines[node].name));
         if is_saved {
@@ -51,7 +51,7 @@ async fn add(host: &str, name: &str) -> Option<bool> {
     Some(counts.elements()?.first()?.as_int()? == 1)
 }
 
-/// Checks that each saved user can log in, and each saved function runs, on both nodes of its shard.
+/// Checks that each saved user can log in, and each saved function runs, on all nodes of its shard.
 pub(crate) async fn check(world: &Rc<World>) {
     let saved = world.oracle.borrow().globals.clone();
     for (node, machine) in world.machines.iter().enumerate() {

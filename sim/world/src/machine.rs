@@ -79,7 +79,7 @@ async fn run_node(world: &World, machine: &NodeMachine) {
     loop {
         machine.boots.set(machine.boots.get() + 1);
         trace::record(&machine.name, format_args!("starts"));
-        match settings().map(RunningNode::start) {
+        match settings(world.plan.copies).map(RunningNode::start) {
             Ok(Ok(running)) => {
                 let writable =
                     disk_recovery::wait_until_writable(std::slice::from_ref(&running), next_restart);
@@ -105,9 +105,10 @@ async fn run_node(world: &World, machine: &NodeMachine) {
     }
 }
 
-fn settings() -> Result<RawSettings, String> {
+fn settings(copies: usize) -> Result<RawSettings, String> {
     let mut settings = RawSettings::default();
     let port = PORT.to_string();
+    let min_copies = (copies - 1).to_string();
     let pairs = [
         ("port", &*port),
         ("bind", "0.0.0.0"),
@@ -119,6 +120,7 @@ fn settings() -> Result<RawSettings, String> {
         ("cluster-enabled", "yes"),
         ("cluster-databases", "2"),
         ("cluster-node-timeout", NODE_TIMEOUT_MS),
+        ("cluster-min-in-sync-copies", &min_copies),
         ("repl-timeout", REPL_TIMEOUT_S),
         ("repl-digest-period", DIGEST_PERIOD_S),
     ];

@@ -15,9 +15,10 @@
 //! - [`run`]: one run. Forms the cluster, runs clients while injecting faults, repairs everything, and checks
 //!   the result.
 //! - [`plan`]: the fault schedule. [`faults`]: fault injection. [`network`]: blocked connections.
-//! - [`unhealthy_server`]: plans with one lasting fault. [`backup`]: restores an old copy of a directory.
+//! - [`unhealthy_server`]: plans with one lasting fault. [`two_faults`]: plans that lose a disk during an
+//!   outage. [`backup`]: restores an old copy of a directory.
 //! - [`machine`]: a node on a simulated machine, and its checks. [`world`]: a run's shared state.
-//! - [`bootstrap`]: forms a six-node cluster and waits for it to recover.
+//! - [`bootstrap`]: forms the cluster and waits for it to recover.
 //! - [`link`]: a client connection. [`router`]: request routing. [`reshard`]: migrates a slot key by key.
 //! - [`load`]: the clients. [`oracle`]: the known outcome of each write.
 //! - [`job`]: the clients' Lua script. [`globals`]: a client that adds users and functions.
@@ -50,6 +51,7 @@ mod script;
 mod service;
 mod spreadsheet;
 mod trace;
+mod two_faults;
 mod unhealthy_server;
 mod world;
 
@@ -90,7 +92,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 23] = [
+const PLANTS: [&str; 25] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",
@@ -114,6 +116,8 @@ const PLANTS: [&str; 23] = [
     "client-not-forgotten",
     "failed-replica-blocks-saving",
     "older-role-wins",
+    "minimum-of-one-copy",
+    "restored-copy-trusted",
 ];
 
 impl Arguments {

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 
 use turmoil::Sim;
 
-use crate::world::NODES;
-
 /// A directed link between two machines, by index.
 pub(crate) type DirectedLink = (usize, usize);
 
@@ -55,12 +53,12 @@ pub(crate) fn crossing_links(group: &BTreeSet<usize>, everybody: usize) -> BTree
 }
 
 /// Returns either all outgoing or all incoming links for a group of nodes.
-pub(crate) fn one_way_links(group: &BTreeSet<usize>, out: bool) -> BTreeSet<DirectedLink> {
+pub(crate) fn one_way_links(group: &BTreeSet<usize>, out: bool, nodes: usize) -> BTreeSet<DirectedLink> {
     let is_cut = |&(from, to): &DirectedLink| {
         let (inside, outside) = if out { (from, to) } else { (to, from) };
         group.contains(&inside) && !group.contains(&outside)
     };
-    pairs(NODES).filter(is_cut).collect()
+    pairs(nodes).filter(is_cut).collect()
 }
 
 fn pairs(everybody: usize) -> impl Iterator<Item = DirectedLink> {

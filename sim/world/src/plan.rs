@@ -5,10 +5,10 @@ use std::fmt;
 use std::time::Duration;
 
 use rustidocs_runtime::rng::Rng;
-use shared::limits::SLOTS;
+use shared::limits::{SHARD_COPIES, SLOTS};
 
-use crate::unhealthy_server;
-use crate::world::{DESKS, NODES, PRIMARIES, SERVICES};
+use crate::world::{DESKS, PRIMARIES, SERVICES};
+use crate::{two_faults, unhealthy_server};
 
 /// Workload duration, in milliseconds. Clients write and faults occur during this time.
 pub(crate) const LOAD_MS: u64 = 12_000;
@@ -27,6 +27,8 @@ pub(crate) enum SimFault {
     /// A primary loses power and restarts without its log. This fault is only injected if the replica has all
     /// of the data.
     Wipe(usize),
+    /// Like `Wipe`, but for any node at any time. What the node had recorded as a voter is unusable too.
+    LoseDisk(usize),
     /// Like `Wipe`, but only flips one bit in one file. The number selects the file and the bit.
     Flip(usize, u64),
     /// Writes and syncs fail (EIO) until the fault is repaired.
@@ -43,7 +45,9 @@ pub(crate) enum SimFault {
     Backup(usize),
     /// Kills a node and restarts it from the copy that `Backup` made.
     Restore(usize),
-    /// Postpones all later faults until each server runs one primary whose replica is in sync.
+    /// Like `Restore`, but from a snapshot of the file system, which the node cannot recognize.
+    RollBack(usize),
+    /// Postpones all later faults until each server runs one primary whose replicas are in sync.
     AwaitHealth,
     /// Drops the messages from the first server to the second, including those of its document service.
     CutLink(usize, usize),
@@ -101,6 +105,8 @@ impl ScheduledFault {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Plan {
     pub(crate) faults: Vec<ScheduledFault>,
+    /// Number of nodes in each shard: 3 with a minimum of two in sync, or 2 without a minimum.
+    pub(crate) copies: usize,
     /// Percentage of unsynced writes that partly survive a power failure.
     pub(crate) written_back: u64,
     /// Offset from the start of the workload after which a majority is healthy and connected.
@@ -109,16 +115,22 @@ pub(crate) struct Plan {
 
 impl Plan {
     /// Generates the plan for a seed. A plan has one to six faults, which may overlap, and sometimes includes
-    /// special scenarios. Every fourth plan has a single unhealthy server or link instead.
+    /// special scenarios. Of every four plans, one has a single unhealthy server or link instead, and one
+    /// loses a disk during an outage.
     pub(crate) fn from_seed(seed: u64) -> Plan {
         if seed.is_multiple_of(4) {
             return unhealthy_server::plan(seed / 4);
         }
+        if seed % 4 == 2 {
+            return Plan::new(two_faults::plan(seed / 4), SHARD_COPIES, 5);
+        }
+        let copies = if seed % 4 == 1 { 2 } else { SHARD_COPIES };
         let mut rng = Rng::from_seed(seed ^ 0x5EED_0F1A);
         let count = 1 + rng.below(6);
         // Repeated faults in one shard find different bugs than scattered faults.
         let shard = (rng.below(3) == 0).then(|| rng.below(PRIMARIES as u64) as usize);
-        let mut faults: Vec<ScheduledFault> = (0..count).map(|_| random_fault(&mut rng, shard)).collect();
+        let mut faults: Vec<ScheduledFault> =
+            (0..count).map(|_| random_fault(&mut rng, shard, copies)).collect();
         if rng.below(5) == 0 {
             faults.extend(failover_and_failback(&mut rng));
         }
@@ -133,20 +145,30 @@ impl Plan {
         for _ in 0..rng.below(4) {
             faults.extend(manual_migration(&mut rng));
         }
+        Plan::new(faults, copies, written_back)
+    }
+
+    fn new(mut faults: Vec<ScheduledFault>, copies: usize, written_back: u64) -> Plan {
         faults.sort_by_key(|fault| fault.at);
         let majority_from = faults.iter().map(|fault| fault.at + fault.lasts).max().unwrap_or_default();
-        Plan { faults, written_back, majority_from }
+        Plan { faults, copies, written_back, majority_from }
+    }
+
+    /// Number of nodes in the cluster.
+    pub(crate) fn nodes(&self) -> usize {
+        PRIMARIES * self.copies
     }
 }
 
 /// A random fault. If `shard` is given, it targets one of that shard's initial nodes.
-fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
+fn random_fault(rng: &mut Rng, shard: Option<usize>, copies: usize) -> ScheduledFault {
+    let nodes = PRIMARIES * copies;
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
     // Half of the faults last about as long as the node timeout, and the rest last much longer.
     let lasts = if rng.below(2) == 0 { 100 + rng.below(1_400) } else { 1_500 + rng.below(4_000) };
     let node = match shard {
-        None => rng.below(NODES as u64) as usize,
-        Some(shard) => shard + PRIMARIES * rng.below((NODES / PRIMARIES) as u64) as usize,
+        None => rng.below(nodes as u64) as usize,
+        Some(shard) => shard + PRIMARIES * rng.below(copies as u64) as usize,
     };
     let fault = match rng.below(30) {
         0..=2 => SimFault::Kill(node),
@@ -157,8 +179,8 @@ fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
         9 => SimFault::BrokenDisk(node),
         10 => SimFault::FullDisk(node),
         11..=13 => SimFault::Freeze(node),
-        14..=15 => SimFault::Partition(random_group(rng)),
-        16..=17 => SimFault::OneWay { group: random_group(rng), out: rng.below(2) == 0 },
+        14..=15 => SimFault::Partition(random_group(rng, nodes)),
+        16..=17 => SimFault::OneWay { group: random_group(rng, nodes), out: rng.below(2) == 0 },
         18 => SimFault::Latency(20 + rng.below(400)),
         19 => SimFault::Clock(node, rng.below(20_000) as i64 - 10_000),
         20..=22 => migrate(rng),
@@ -242,6 +264,6 @@ fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
 }
 
 /// A group of one to three random nodes.
-fn random_group(rng: &mut Rng) -> BTreeSet<usize> {
-    (0..=rng.below(3)).map(|_| rng.below(NODES as u64) as usize).collect()
+fn random_group(rng: &mut Rng, nodes: usize) -> BTreeSet<usize> {
+    (0..=rng.below(3)).map(|_| rng.below(nodes as u64) as usize).collect()
 }

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
+use doc_service::cli::admin::recover_automatically;
 use rustidocs_runtime::sim::SimHost;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
@@ -18,7 +19,7 @@ use crate::load::{CLIENTS, LATE_CLIENTS, LoadClient};
 use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{QuorumReader, READERS};
 use crate::script::Script;
-use crate::world::{NODES, SimStage, World};
+use crate::world::{SimStage, World};
 use crate::{bootstrap, desktop, globals, invariants, machine, reshard, service, spreadsheet, trace};
 
 /// Wall clock time at the start of a run, in Unix seconds.
@@ -213,6 +214,9 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let announcements = Announcements::start(&world).await.map_err(|error| error.to_string())?;
     world.enter_stage(SimStage::Load);
     let liveness = spawn_local(invariants::liveness::watch(Rc::clone(&world)));
+    // On real machines, each service does this for its own nodes.
+    let cluster = service::cluster(&world);
+    let recovery = spawn_local(async move { recover_automatically(&cluster, |_| true).await });
     let snapshots = spawn_local(invariants::snapshots::watch(Rc::clone(&world)));
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {
@@ -226,6 +230,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     // Allow time for the last replies to reach clients.
     sleep(Duration::from_secs(4)).await;
     bootstrap::wait_for_recovery(&world, HEALING).await?;
+    recovery.abort();
     liveness.await.map_err(|error| error.to_string())?;
     invariants::snapshots::finish(&world, snapshots);
     reshard::finish(&world).await;
@@ -242,6 +247,5 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     world.enter_stage(SimStage::Showing);
     invariants::prefix::dump_logs(&world).await;
     invariants::check(&world).await;
-    debug_assert!(world.machines.len() == NODES);
     Ok(())
 }

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use rustidocs_runtime::rng::Rng;
+use shared::limits::SHARD_COPIES;
 
 use crate::plan::{LOAD_MS, Plan, ScheduledFault, SimFault};
 use crate::world::{PRIMARIES, nodes_on_server};
@@ -20,15 +21,16 @@ pub(crate) fn plan(number: u64) -> Plan {
     let mut rng = Rng::from_seed(number ^ 0x51C_C0DE);
     let server = rng.below(PRIMARIES as u64) as usize;
     let other = (server + 1 + rng.below(2) as usize) % PRIMARIES;
-    let both = nodes_on_server(server);
-    // A fault can affect the primary, the replica of another shard, or both.
-    let nodes = [&both[..], &both[..], &both[..1], &both[1..]][rng.below(4) as usize];
+    let copies = if number.is_multiple_of(2) { SHARD_COPIES } else { 2 };
+    let all = nodes_on_server(server, copies);
+    // A fault can affect the primary, the replicas of other shards, or all of them.
+    let nodes = [&all[..], &all[..], &all[..1], &all[1..]][rng.below(4) as usize];
     let on_each = |fault: &dyn Fn(usize) -> SimFault| nodes.iter().map(|node| fault(*node)).collect();
     let (short_ms, sign) = (20 + rng.below(1_500), [1, -1][rng.below(2) as usize]);
     let lasting: Vec<SimFault> = match number % 13 {
         0 => on_each(&SimFault::Freeze),
         1 => on_each(&SimFault::FullDisk),
-        2 | 8 => return restore(&mut rng, both),
+        2 | 8 => return restore(&mut rng, &all),
         3 => vec![SimFault::CutLink(server, other), SimFault::CutLink(other, server)],
         4 => on_each(&|node| SimFault::Throttle(node, short_ms)),
         5 => on_each(&SimFault::BrokenDisk),
@@ -40,19 +42,19 @@ pub(crate) fn plan(number: u64) -> Plan {
         _ => on_each(&SimFault::HungDisk),
     };
     let faults = [SimFault::AwaitHealth].into_iter().chain(lasting);
-    with_healthy_majority(faults.map(|fault| ScheduledFault::new(START_MS, LOAD_MS, fault)).collect())
+    with_healthy_majority(faults.map(|fault| ScheduledFault::new(START_MS, LOAD_MS, fault)).collect(), copies)
 }
 
-/// Restores a server from a backup. In between, each shard fails over up to twice.
-fn restore(rng: &mut Rng, nodes: [usize; 2]) -> Plan {
+/// Restores a server from a backup or a snapshot. In between, each shard fails over up to twice.
+fn restore(rng: &mut Rng, nodes: &[usize]) -> Plan {
     let mut faults = vec![ScheduledFault::new(START_MS, 0, SimFault::AwaitHealth)];
     let mut at = START_MS;
     if rng.below(3) == 0 {
-        // The backup then shows the primary as the only member of its in-sync set.
+        // The backup then shows the primary without that replica in its in-sync set.
         faults.push(ScheduledFault::new(at, 1_500, SimFault::Kill(nodes[0] + PRIMARIES)));
         at += 1_400;
     }
-    faults.extend(nodes.map(|node| ScheduledFault::new(at, 0, SimFault::Backup(node))));
+    faults.extend(nodes.iter().map(|node| ScheduledFault::new(at, 0, SimFault::Backup(*node))));
     at += 2 * FAILOVER_MS;
     for round in 0..[1, 1, 0, 2][rng.below(4) as usize] {
         for shard in 0..PRIMARIES {
@@ -64,10 +66,11 @@ fn restore(rng: &mut Rng, nodes: [usize; 2]) -> Plan {
     faults.push(ScheduledFault::new(at, 0, SimFault::AwaitHealth));
     // Most restarts are faster than the node timeout.
     let downtime = 50 + rng.below(1_300);
-    faults.extend(nodes.map(|node| ScheduledFault::new(at, downtime, SimFault::Restore(node))));
-    with_healthy_majority(faults)
+    let restore = [SimFault::Restore, SimFault::RollBack][rng.below(2) as usize];
+    faults.extend(nodes.iter().map(|node| ScheduledFault::new(at, downtime, restore(*node))));
+    with_healthy_majority(faults, nodes.len())
 }
 
-fn with_healthy_majority(faults: Vec<ScheduledFault>) -> Plan {
-    Plan { faults, written_back: 5, majority_from: Duration::ZERO }
+fn with_healthy_majority(faults: Vec<ScheduledFault>, copies: usize) -> Plan {
+    Plan { faults, copies, written_back: 5, majority_from: Duration::ZERO }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::sim::SimHost;
+use shared::limits::SHARD_COPIES;
 use shared::names::DocumentId;
 use tokio::time::sleep;
 
@@ -19,9 +20,11 @@ use crate::plan::{Plan, SimFault};
 use crate::spreadsheet::{self, SheetUser};
 use crate::trace;
 
-/// Number of nodes. The first half are the initial primaries.
-pub(crate) const NODES: usize = 6;
-/// Number of primaries.
+/// Number of servers.
+pub(crate) const SERVERS: usize = 3;
+/// Maximum number of nodes.
+pub(crate) const NODES_MAX: usize = PRIMARIES * SHARD_COPIES;
+/// Number of primaries. The first nodes are the initial primaries, and node `n` is in shard `n % PRIMARIES`.
 pub(crate) const PRIMARIES: usize = 3;
 /// Node port.
 pub(crate) const PORT: u16 = 6379;
@@ -37,10 +40,10 @@ pub(crate) const DESKS: usize = 3;
 /// Maximum number of reported failures.
 const FAULTS_MAX: usize = 12;
 
-/// The nodes on one of the three servers: the initial primary of a shard, and the initial replica of the next
-/// shard. Each document service runs on the server with the same number.
-pub(crate) fn nodes_on_server(server: usize) -> [usize; 2] {
-    [server, PRIMARIES + (server + 1) % PRIMARIES]
+/// The nodes on one of the three servers: the initial primary of a shard, and initial replicas of the next
+/// shards. Each document service runs on the server with the same number.
+pub(crate) fn nodes_on_server(server: usize, copies: usize) -> Vec<usize> {
+    (0..copies).map(|copy| copy * PRIMARIES + (server + copy) % PRIMARIES).collect()
 }
 
 /// The stage of the run.
@@ -165,9 +168,9 @@ impl World {
         let document = format!("notes-{}", Rng::from_seed(seed).below(1_000));
         Ok(Rc::new(World {
             seed,
-            plan,
             stage: Cell::new(SimStage::Forming),
-            machines: (0..NODES).map(machine).collect(),
+            machines: (0..plan.nodes()).map(machine).collect(),
+            plan,
             services: (0..SERVICES).map(|number| computer('s', number)).collect(),
             sheet_users: spreadsheet::users(seed, |number| computer('u', number)),
             desks: (0..DESKS)

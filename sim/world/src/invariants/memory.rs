@@ -11,7 +11,7 @@ use rustidocs_runtime::sim::SimHost;
 use shared::limits::TRANSFERS_SHOWN_MAX;
 use tokio::time::{sleep, timeout};
 
-use crate::world::{DESKS, NODES, World};
+use crate::world::{DESKS, NODES_MAX, World};
 
 /// Timeout for all processes to become idle. It allows for the 30 s that a service waits when an edit is lost
 /// on the document channel.
@@ -26,7 +26,7 @@ const AT_REST: [(&str, usize); 20] = [
     ("clients", 80),
     ("blocked clients", 0),
     ("bytes queued for a subscriber", 0),
-    ("links", 4 * NODES),
+    ("links", 4 * NODES_MAX),
     // Allow for a ping that was just sent.
     ("bytes queued for a node", 64 * 1024),
     ("unwritten bytes", 64 * 1024),
@@ -79,7 +79,7 @@ fn describe_leaks(world: &World) -> Vec<String> {
 
 fn exceeded_limits(host: &SimHost) -> impl Iterator<Item = (&'static str, usize, usize)> {
     host.gauges().into_iter().filter_map(|(what, held)| {
-        let most = AT_REST.iter().find(|(name, _)| *name == what).map_or(NODES, |(_, most)| *most);
+        let most = AT_REST.iter().find(|(name, _)| *name == what).map_or(NODES_MAX, |(_, most)| *most);
         (held > most).then_some((what, held, most))
     })
 }

@@ -46,7 +46,7 @@ pub(crate) async fn check(world: &Rc<World>) {
         }
     }
     for (key, found) in keys.iter().zip(found) {
-        if found.len() < 2 {
+        if found.len() < world.plan.copies {
             world.report_failure(format!("{} was found on only {} nodes", key.name, found.len()));
         }
         for (node, value) in found {
