@@ -29,7 +29,7 @@ pub const VERSION_AUTHORS_MAX: usize = 20;
 /// Maximum version name length, in bytes.
 pub const VERSION_NAME_BYTES_MAX: usize = 200;
 
-/// Trash retention period, in days.
+/// Default trash retention period, in days.
 pub const TRASH_DAYS: u64 = 30;
 
 /// Maximum speed of the trash clock, relative to a service's running time. At this speed, it catches up on a
