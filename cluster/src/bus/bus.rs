@@ -15,6 +15,7 @@ use shared::node_id::NodeId;
 use tokio::sync::Notify;
 
 use super::connection::IDLE_TIMEOUTS;
+use super::copied_files::CopiedFiles;
 use super::counters::Counters;
 use super::encryption::Encryption;
 use super::host::BusHost;
@@ -91,17 +92,6 @@ fn lock(nodes_conf: &Path) -> Result<File, StartError> {
     }
 }
 
-/// Takes a node that starts from a copy of its directory out of all in-sync sets. If the node crashes before
-/// it has written `nodes.conf`, this is repeated.
-fn distrust_copy(mut topology: Topology, config: &Config) -> Result<Topology, StartError> {
-    tracing::warn!(
-        "this directory is a copy, so the node does not vote or serve requests until it is in sync"
-    );
-    persistence::renew_id(&config.dir.join(&config.appenddirname))?;
-    topology.is_restored = true;
-    Ok(topology)
-}
-
 /// A node's cluster bus, shared by its connections and the driver.
 pub struct Bus {
     state: Mutex<EngineState>,
@@ -169,9 +159,12 @@ impl Bus {
     ) -> Result<Arc<Bus>, StartError> {
         let path = config.dir.join(&config.cluster_config_file);
         let lock = lock(&path)?;
+        let copied_files = CopiedFiles::find(config);
         let mut topology = match file::load(&path)? {
-            Some(topology) if file::is_copy(&path)? => distrust_copy(topology, config)?,
-            Some(topology) => topology,
+            Some(mut topology) => {
+                copied_files.distrust(&mut topology, &path, config)?;
+                topology
+            }
             None => {
                 let id = random_node_id();
                 tracing::info!(%id, "No cluster configuration found, I'm a new node");
@@ -216,7 +209,10 @@ impl Bus {
         let unsaved = bus.state.lock().unsaved.take();
         match unsaved {
             Some(SaveFailure { why, .. }) => Err(StartError::Save { path, why }),
-            None => Ok(bus),
+            None => {
+                copied_files.adopt();
+                Ok(bus)
+            }
         }
     }
 

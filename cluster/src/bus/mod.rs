@@ -3,6 +3,7 @@
 //!
 //! # Layout
 //!
+//! - `copied_files`: recognizes a restored directory at startup.
 //! - [`packet`]: the message format, fully validated before use. [`wire`]: number and string encoding.
 //! - [`queue`]: a link's bounded send queue. [`links`]: the gossip links. [`connection`]: the per-link task.
 //! - [`ports`]: bound and announced ports. `hostnames`: finds members whose IP has changed.
@@ -17,6 +18,7 @@
 #[allow(clippy::module_inception)]
 pub mod bus;
 mod connection;
+mod copied_files;
 pub mod counters;
 pub mod driver;
 mod encryption;

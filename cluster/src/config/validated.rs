@@ -163,7 +163,7 @@ pub struct Config {
     pub cluster_migration_barrier: usize,
     /// Minimum number of nodes, including the primary, that must persist a write before it counts as saved.
     pub cluster_min_in_sync_copies: usize,
-    /// How long a machine can be unreachable before the others replace its copies, in milliseconds.
+    /// Timeout after which the copies of an unreachable machine are replaced, in milliseconds.
     pub cluster_machine_timeout_ms: u64,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,

@@ -11,7 +11,7 @@ use crate::topology::{Health, Member, Topology};
 /// The machines whose nodes have all failed.
 #[derive(Debug, Default)]
 pub(super) struct SilentMachines {
-    /// When each machine was first seen to be silent.
+    /// The start of each machine's silence.
     since: BTreeMap<String, Instant>,
     /// The machines that have been silent for the timeout, if enough others remain.
     left_out: BTreeSet<String>,

@@ -37,6 +37,27 @@ pub fn identity(file: &File) -> io::Result<String> {
     Ok(format!("{}-{}", metadata.ino(), created.unwrap_or_default().as_nanos()))
 }
 
+/// Returns true if a file was created after its last modification, as `rsync -a`, `tar` and `cp -a` leave it.
+///
+/// # Errors
+///
+/// Fails if the file's metadata cannot be read.
+pub fn is_copy(path: &Path) -> io::Result<bool> {
+    let metadata = metadata(path)?;
+    let modified = metadata.modified()?;
+    Ok(metadata.created().is_ok_and(|created| created > modified))
+}
+
+/// Changes a file's modification time so that [`is_copy`] returns false.
+///
+/// # Errors
+///
+/// Fails if an I/O error occurs.
+pub fn adopt_copy(path: &Path) -> io::Result<()> {
+    let file = File::open(path)?;
+    file.set_modified(file.metadata()?.created()?)
+}
+
 /// Creates a file readable only by its owner, and writes it durably.
 ///
 /// # Errors

@@ -71,7 +71,7 @@ pub struct NodesConf {
     texts: u64,
     /// Number of durable versions. A version is durable once it or a later version has been synced.
     durable: u64,
-    /// True if the file should record its own identity, so that [`is_copy`] can recognize a copy.
+    /// True if the file should record its own identity, so that [`origin`] can recognize a copy.
     pub records_identity: bool,
 }
 
@@ -298,18 +298,30 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     }
 }
 
-/// Returns true if the file records the identity of another file, which means that it has been copied.
+/// Whether a `nodes.conf` is the file that its node wrote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    /// The file does not record an identity.
+    Unrecorded,
+    /// The file records its own identity.
+    Original,
+    /// The file records the identity of another file.
+    Copy,
+}
+
+/// Compares the file's identity with the one that it records.
 ///
 /// # Errors
 /// Fails if the file cannot be read.
-pub fn is_copy(path: &Path) -> Result<bool, LoadError> {
+pub fn origin(path: &Path) -> Result<Origin, LoadError> {
     let compare = || {
         let mut file = File::open(path)?;
         let mut text = String::new();
         file.read_to_string(&mut text)?;
         match text.lines().last().and_then(|line| line.strip_prefix(BASE)?.split_once(IDENTITY)) {
-            Some((_, recorded)) => Ok(recorded != fs::identity(&file)?),
-            None => Ok(false),
+            Some((_, recorded)) if recorded == fs::identity(&file)? => Ok(Origin::Original),
+            Some(_) => Ok(Origin::Copy),
+            None => Ok(Origin::Unrecorded),
         }
     };
     compare().map_err(|source| LoadError::Read { path: path.to_owned(), source })
@@ -369,10 +381,10 @@ mod tests {
             file.checkpoint(&text).unwrap();
             std::fs::copy(&path, &backup).unwrap();
             file.checkpoint(&text).unwrap();
-            assert!(!is_copy(&path).unwrap());
+            assert_eq!(origin(&path).unwrap() == Origin::Original, records_identity);
 
             std::fs::copy(&backup, &path).unwrap();
-            assert_eq!(is_copy(&path).unwrap(), records_identity);
+            assert_eq!(origin(&path).unwrap() == Origin::Copy, records_identity);
             assert!(load(&path).unwrap().is_some());
         }
     }

@@ -458,12 +458,10 @@ fn last_machine_recovers_after_losing_the_majority() {
         let is_listed = |id: &&String| listed["data"].as_array().unwrap().iter().any(|it| it["id"] == **id);
         let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
         assert!((2..=kept.len()).contains(&lost.len()), "one of four shards should be lost: {lost:?}");
-        let outdated: Vec<&str> =
-            recovery.lines().filter_map(|line| line.strip_prefix("Possibly outdated document: ")).collect();
-        assert!((1..kept.len()).contains(&outdated.len()), "one shard kept its primary: {outdated:?}");
         for id in kept {
+            assert!(recovery.lines().any(|line| line == format!("Possibly outdated document: {id}")));
             let info = team.request(2, &format!("GET /documents/{id}"), None).json();
-            assert_eq!(info["quarantined"] == true, outdated.contains(&id.as_str()), "{info}");
+            assert_eq!(info["quarantined"], true, "{info}");
             assert_eq!(team.append(2, id, " new"), 200);
             assert_eq!(
                 team.request(2, &format!("GET /documents/{id}/content?as=text"), None).body,

@@ -46,7 +46,7 @@ pub struct Budget {
     pub requests_per_second: u32,
     /// Memory for the open documents that the member owns, in MiB.
     pub memory_mib: u32,
-    /// Content and images of the documents that the member owns, in MiB.
+    /// Content, images, history and trash of the documents that the member owns, in MiB.
     pub storage_mib: u32,
 }
 

@@ -560,3 +560,21 @@ pub fn free_bytes(_: &Path) -> io::Result<u64> {
 pub fn identity(_: &File) -> io::Result<String> {
     Ok(SimHost::current().map_or(0, |host| host.file_generation()).to_string())
 }
+
+/// Returns false, because simulated files have no creation time.
+///
+/// # Errors
+///
+/// Never fails.
+pub fn is_copy(_: &Path) -> io::Result<bool> {
+    Ok(false)
+}
+
+/// Does nothing.
+///
+/// # Errors
+///
+/// Never fails.
+pub fn adopt_copy(_: &Path) -> io::Result<()> {
+    Ok(())
+}

@@ -69,8 +69,9 @@ pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure
         println!("{line}");
     }
     if names != confirmed.iter().map(String::as_str).collect() {
+        let mismatch = if confirmed.is_empty() { "" } else { ", because --dead lists different machines" };
         return Err(format!(
-            "nothing was changed. If you can restart any of these machines with its data, do that first. \
+            "nothing was changed{mismatch}. If you can restart any of these machines with its data, do that first. \
              Otherwise, make sure that the unreachable ones are powered off, and run this command with \
              --dead {list}"
         )

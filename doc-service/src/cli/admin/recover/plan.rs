@@ -53,10 +53,16 @@ impl<'n> Plan<'n> {
         self.dead.iter().copied().chain(restored).map(|node| &*node.machine).collect()
     }
 
-    /// Returns the slots that are taken over by a copy that may lack saved edits.
+    /// Returns the slots whose primary may lack saved edits after the recovery.
     pub(super) fn stale_slots(&self) -> SlotSet {
-        let stale = self.takeovers().filter(|shard| !shard.has_all_saved_edits);
+        let stale = self.shards.iter().filter(|shard| self.may_be_stale(shard));
         stale.flat_map(|shard| shard.owner.slots.iter()).collect()
+    }
+
+    fn may_be_stale(&self, shard: &ShardPlan) -> bool {
+        // Without a majority, a primary may have been replaced while it was cut off.
+        let is_confirmed = is_serving_primary(shard.successor) && self.has_majority();
+        !shard.has_all_saved_edits && !is_confirmed
     }
 
     /// Checks that the cluster cannot recover through an election.
@@ -107,7 +113,8 @@ impl<'n> Plan<'n> {
             && !self.has_majority()
             && self.dead.iter().all(is_replaced)
             && self.lost_slots.is_empty()
-            && self.takeovers().all(|shard| shard.has_all_saved_edits && can_write(shard))
+            && self.stale_slots().is_empty()
+            && self.takeovers().all(can_write)
     }
 
     /// Returns true if most primaries can vote.
@@ -134,7 +141,10 @@ impl<'n> Plan<'n> {
 
     /// Describes the plan, one paragraph at a time.
     pub(super) fn describe(&self) -> Vec<String> {
-        let mut lines: Vec<String> = self.takeovers().map(ShardPlan::describe).collect();
+        let is_affected =
+            |shard: &&ShardPlan| !is_serving_primary(shard.successor) || self.may_be_stale(shard);
+        let mut lines: Vec<String> =
+            self.shards.iter().filter(is_affected).map(ShardPlan::describe).collect();
         let lost = self.lost_slots.len();
         if lost > 0 {
             lines.push(format!(
@@ -192,15 +202,18 @@ impl<'n> ShardPlan<'n> {
         let ShardPlan { owner, successor, has_all_saved_edits } = self;
         let outcome = match successor.number("in_sync_at_ms").map(Timestamp::from_millis) {
             _ if *has_all_saved_edits => "It has all saved edits.".to_owned(),
-            Some(time) => format!("It was last known to be in sync at {time}. Later edits may be lost."),
+            Some(time) => format!(
+                "It was last known to be in sync at {time}. Later edits may be lost, and so may new documents."
+            ),
             None => "It is not known when it was last in sync, so saved edits may be lost.".to_owned(),
         };
-        format!(
-            "The copy on {} will take over {} slots from {}. {outcome}",
-            successor.machine,
-            owner.slots.len(),
-            owner.machine
-        )
+        let machine = &successor.machine;
+        let slots = owner.slots.len();
+        if is_serving_primary(successor) {
+            format!("The copy on {machine} will remain the primary of {slots} slots. {outcome}")
+        } else {
+            format!("The copy on {machine} will take over {slots} slots from {}. {outcome}", owner.machine)
+        }
     }
 }
 

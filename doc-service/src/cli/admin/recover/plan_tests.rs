@@ -65,6 +65,25 @@ fn plan_says_since_when_a_copy_may_be_stale() {
     assert!(Plan::new(&nodes).stale_slots().is_empty());
 }
 
+#[test]
+fn primary_without_a_majority_may_have_been_replaced() {
+    let mut nodes = shard([None, None]);
+    nodes[0].info = Some("shard_id:a\nmin_copies:2\nin_sync_copies:3\nin_sync_set:1.1".to_owned());
+    assert!(Plan::new(&nodes).stale_slots().is_empty());
+
+    let slot = Slot::for_key(b"key");
+    nodes[0].slots.remove(slot);
+    nodes.push(NodeStatus {
+        id: "d".into(),
+        primary: None,
+        slots: [slot].into_iter().collect(),
+        ..nodes[1].clone()
+    });
+    let plan = Plan::new(&nodes);
+    assert_eq!(plan.stale_slots(), nodes[0].slots);
+    assert!(plan.describe()[0].contains("will remain the primary"));
+}
+
 /// Makes the primary of [`shard`] respond as a node that was restored from a copy.
 fn restore_primary(nodes: &mut [NodeStatus], fields: &str) {
     nodes[0].is_failed = false;

@@ -40,7 +40,7 @@ fn log_entries() -> Vec<LogEntry> {
     let mut entries = Vec::new();
     for (number, letter) in (1..).zip(DAYS.chars()) {
         if letter.is_ascii_lowercase() {
-            let offset = typed_until(number - 1).len().try_into().unwrap();
+            let offset = typed_until(number - 1).len();
             let update = text.splice(offset, 0, &letter.to_string(), 0).unwrap().unwrap();
             entries.push(LogEntry::new(day(number), update.into()));
         } else {

@@ -122,7 +122,6 @@ fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
 fn restored_machine_does_not_form_a_majority_with_an_outdated_one() {
     run_isolated(|| {
         let (mut team, ids) = Deployment::with_documents();
-        // Without a handover, the copy shows a primary that is in sync with both other machines.
         team.power_off(1);
         let copy = team.copy_data_dir(1);
         team.restart(1);
@@ -135,7 +134,14 @@ fn restored_machine_does_not_form_a_majority_with_an_outdated_one() {
         }
         team.power_off(1);
         team.power_off(2);
-        team.restore_data_dir(1, &copy);
+        // Like `rsync` after a recent backup, this replaces the logs but leaves `nodes.conf` alone.
+        for port in 7_000..7_003 {
+            let log = format!("cluster/{port}/appendonlydir");
+            let current = team.servers.data_dir(1).join(&log);
+            fs::remove_dir_all(&current).unwrap();
+            fs::rename(copy.join(&log), current).unwrap();
+        }
+        fs::remove_dir_all(copy).unwrap();
 
         team.start_again(0);
         team.start_again(1);
