@@ -143,10 +143,10 @@ fn unusually_slow_call_appears_in_slow_log() {
     many[0] = "SADD".to_owned();
     client.call(&many);
     assert_eq!(client.cmd("SLOWLOG RESET"), "+OK");
-    assert_eq!(client.cmd("UNLINK key0"), ":1");
+    assert_eq!(client.cmd("SUNIONSTORE copy key0"), ":199999");
     // On a busy machine, any other command may take a millisecond too.
     assert!(
-        slow_log_requests(&mut client).iter().any(|entry| entry == "UNLINK key0"),
+        slow_log_requests(&mut client).iter().any(|entry| entry == "SUNIONSTORE copy key0"),
         "a request sent on its own"
     );
 }
