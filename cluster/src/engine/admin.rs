@@ -188,7 +188,10 @@ impl Engine {
     /// Starts using a format level, which every node must support. A lower level has no effect.
     pub fn raise_format(&mut self, level: u32) {
         if level > self.topology.format {
-            tracing::info!(level, "all nodes support a new format; earlier releases can no longer be used");
+            tracing::info!(
+                format = level,
+                "all nodes support a new format; earlier releases can no longer be used"
+            );
             self.topology.format = level;
             self.mark_changed();
         }

@@ -144,7 +144,7 @@ pub async fn register(client: &Client, machine: &str, port: u16) -> Result<u32, 
     }
     client.call(Command::new("SET").key(FORMAT_KEY).arg(supported.to_string()).idempotent()).await?;
     tracing::info!(
-        level = supported,
+        format = supported,
         "all servers support a new format; earlier releases can no longer be used"
     );
     Ok(supported)

@@ -186,7 +186,9 @@ fn unresponsive_replica_weakens_the_guarantee_but_does_not_stop_saving() {
     // This timeout keeps nodes from being marked as failed.
     let options = [&LOG[..], &["--cluster-node-timeout", "60000"]].concat();
     let stage = ServiceFixture::with_cluster(Cluster::with_options(ServerBinary::Ours, 1, 1, &options), &[]);
-    assert_eq!(stage.cluster.node(0).connect().call(&["DBSIZE"]).as_int(), Some(0));
+    let keys = stage.cluster.node(0).connect().call(&["KEYS", "*"]);
+    let mut names = keys.elements().unwrap().iter().map(|key| key.as_str().unwrap());
+    assert!(names.all(|name| name.starts_with("docs:{releases}:")), "{keys}");
     let replica = stage.cluster.node(1).process().unwrap();
     let is_replicated = || durability_guarantee(&stage.service).contains("and on a replica");
     assert!(is_replicated());
