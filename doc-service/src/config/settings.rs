@@ -32,7 +32,7 @@ pub struct ServerSettings {
     pub machine: MachineSettings,
     /// The object store for versions and the trash. If `None`, both features are disabled.
     pub objects: Option<StoreAddress>,
-    /// How long versions and deleted documents are kept, 1 day to 100 years.
+    /// Retention periods for versions and deleted documents, 1 day to 100 years.
     pub retention: Retention,
     /// Scheduled backups, if enabled.
     pub backups: Option<BackupSettings>,

@@ -22,10 +22,10 @@ const SERVICES_KEY: &str = "docs:{releases}:services";
 /// The file in the data directory that holds its format level.
 pub const FORMAT_FILE: &str = "format";
 
-/// How long a service counts as running after it has registered, in milliseconds.
+/// Maximum age of a running service's registration, in milliseconds.
 const RUNNING_MS: u64 = 90_000;
 
-/// How long a stopped service keeps the others from using a format that it does not support, in milliseconds.
+/// Lifetime of a registration, in milliseconds. Until it expires, a stopped service holds back new formats.
 const REGISTERED_MS: u64 = 3_600_000;
 
 /// A program that runs on a machine.

@@ -298,7 +298,7 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     }
 }
 
-/// Whether a `nodes.conf` is the file that its node wrote.
+/// The origin of a `nodes.conf`: its own node, or a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
     /// The file does not record an identity.
