@@ -170,9 +170,8 @@ impl Engine {
         self.update_role(packet.sender, heartbeat.primary);
         self.break_replication_cycle(packet.sender, heartbeat, now);
         if heartbeat.primary.is_none() {
+            self.follow_reset_primary(packet.sender, heartbeat.shard);
             self.handle_new_primary(packet.sender, heartbeat.shard, heartbeat.term);
-        }
-        if heartbeat.primary.is_none() {
             self.handle_claims(packet, heartbeat);
         }
         self.handle_gossip(packet.sender, &heartbeat.rumors, now);

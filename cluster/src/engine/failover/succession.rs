@@ -40,6 +40,22 @@ impl Engine {
         }
     }
 
+    /// Joins the new shard of this node's primary, which `CLUSTER RESET` has taken out of the old one. The
+    /// reset may even have preceded `CLUSTER REPLICATE`. A replica stays if it may be needed in the old
+    /// shard.
+    pub(crate) fn follow_reset_primary(&mut self, sender: NodeId, shard: ShardId) {
+        let me = self.topology.me();
+        if me.primary != Some(sender) || me.shard == shard {
+            return;
+        }
+        let owns_our_slots =
+            |member: &Member| member.is_voter() && (member.shard == me.shard || member.id == sender);
+        if self.topology.log_term.is_none() || !self.topology.members().any(owns_our_slots) {
+            tracing::info!(primary = %sender, "the primary was reset; joining its new shard");
+            self.follow(sender);
+        }
+    }
+
     /// Becomes a replica, or switches primaries. Writes that exist only on this node are dropped; they were
     /// never reported as saved.
     fn follow(&mut self, primary: NodeId) {

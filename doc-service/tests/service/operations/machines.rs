@@ -194,6 +194,7 @@ impl Deployment {
                 return;
             }
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
+            std::thread::sleep(TYPING_PAUSE);
         }
     }
 

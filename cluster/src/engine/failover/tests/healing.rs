@@ -3,7 +3,7 @@
 use super::shards::Shards;
 use crate::engine::failover::ConnectedReplica;
 use crate::engine::failover::handover::FailoverMode;
-use crate::engine::tests::network::TIMEOUT_MS;
+use crate::engine::tests::network::{Network, TIMEOUT_MS};
 
 fn hand_over(shards: &mut Shards, to: usize) {
     shards.run(2 * TIMEOUT_MS);
@@ -149,4 +149,22 @@ fn all_shards_keep_saving_while_two_of_three_machines_are_disconnected() {
     (0..3).for_each(|primary| shards.write_until_saved(primary, 5));
     shards.network.blocked.clear();
     assert!(shards.run_until(3_000, Shards::all_in_sync), "{}", shards.dump_state());
+}
+
+#[test]
+fn replica_joins_the_new_shard_of_a_primary_that_was_reset() {
+    let mut network = Network::new(5, 1);
+    network.distribute_slots_among(3);
+    network.meet_all();
+    network.run(2 * TIMEOUT_MS);
+
+    // Node 4 still knows the old shard when it becomes a replica.
+    let primary = network.id(3);
+    network.execute(3, |engine, now, rng| engine.reset(None, now, rng));
+    network.execute(4, |engine, now, rng| engine.replicate(primary, true, now, rng)).unwrap();
+    network.meet(3, 0);
+    network.run(4 * TIMEOUT_MS);
+
+    let shards = [3, 4].map(|node| network.execute(node, |engine, _, _| engine.topology().me().shard));
+    assert_eq!(shards[0], shards[1]);
 }
