@@ -11,6 +11,7 @@ use rustidocs_runtime::time::{self, Duration};
 use crate::config::Consistency;
 use crate::config::validated::AppendFsync;
 use crate::node::Node;
+use crate::node::role::Replication;
 use crate::slot_migration::wait_until_migrations_replicated;
 
 /// Minimum timeout for confirmation from replicas, in milliseconds.
@@ -20,7 +21,7 @@ const NO_LONGER_PRIMARY: &str = "another node has become the primary";
 
 /// The state that a batch's replies depend on.
 pub(super) struct ReplyDependencies {
-    /// The node's promotion count when the batch started.
+    /// The node's promotion count when the batch first accessed keys as a primary.
     pub(super) promotions: u64,
     /// True if a key command ran while this node was a shard primary.
     pub(super) keys: bool,
@@ -46,6 +47,16 @@ impl ReplyDependencies {
             relay_request: None,
             wrote: None,
             logged: None,
+        }
+    }
+
+    /// Records that a command is about to access keys. The node may have been promoted since the batch
+    /// started, which is no reason to withhold the replies.
+    #[inline]
+    pub(super) fn before_key_access(&mut self, replication: &Replication) {
+        if !self.keys && !replication.is_replica() {
+            self.keys = true;
+            self.promotions = replication.promotion_count();
         }
     }
 

@@ -320,7 +320,7 @@ impl<'b> RequestBatch<'b> {
         };
         let result = match found.handler {
             Handler::Keys(handler) => {
-                self.dependencies.keys |= !self.node.replication.is_replica();
+                self.dependencies.before_key_access(&self.node.replication);
                 let stored = session.database.stored_request(found.spec, &args);
                 let args = stored.as_ref().map_or(args, OwnedRequest::args);
                 match commit::run(self.node, effects, (found.spec, handler, args), route, clock, reply) {
@@ -343,7 +343,9 @@ impl<'b> RequestBatch<'b> {
 
                 let accesses_keys =
                     found.spec.name == "exec" || found.spec.has(flag::SCRIPT) || *route != Route::NoKeys;
-                self.dependencies.keys |= accesses_keys && !self.node.replication.is_replica();
+                if accesses_keys {
+                    self.dependencies.before_key_access(&self.node.replication);
+                }
                 let mut context =
                     SessionContext::new(self.node, &self.config, session, clock, Some(&mut *effects));
                 handler(&mut context, args, reply).map(|()| context.finish())
