@@ -131,6 +131,7 @@ pub fn error_message(code: &ErrorCode, detail: &str) -> String {
 
         // Temporary failures
         ErrorCode::ClusterUnavailable => tr("Server storage is temporarily unavailable. Try again in a moment.").into(),
+        ErrorCode::ServersDown => tr("Too many servers are down to save changes. Try again later.").into(),
         ErrorCode::ClusterFull => tr("Server storage is full. Delete some documents, or contact an administrator.").into(),
         ErrorCode::StoreUnavailable => tr("Version history, trash, and images are temporarily unavailable. Try again later.").into(),
         ErrorCode::SearchUnavailable => tr("Search is temporarily unavailable. Try again in a moment.").into(),

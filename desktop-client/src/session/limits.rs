@@ -76,6 +76,12 @@ pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 /// freed in the meantime.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
+/// Pause between health checks while saving is overdue.
+pub const HEALTH_WAIT: Duration = Duration::from_secs(5);
+
+/// Timeout for a health check. During an outage, the service waits for several timeouts of its own.
+pub const HEALTH_DEADLINE: Duration = Duration::from_secs(20);
+
 /// Timeout for writing one frame to the socket. A connection that receives no data times out sooner.
 pub const SEND_DEADLINE: Duration = Duration::from_secs(60);
 

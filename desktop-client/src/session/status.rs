@@ -1,6 +1,7 @@
 //! The connection and save status, as shown to the user.
 
 use rustidocs_document::users::{Access, AccessRole};
+use shared::error_code::ErrorCode;
 
 use super::saving::SaveProgress;
 use crate::i18n::{msgid, tr, trn};
@@ -20,6 +21,32 @@ pub enum ConnectionStatus {
     Offline,
 }
 
+/// The reason why a server that responds cannot save edits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outage {
+    /// Too many servers are down to store enough copies of an edit.
+    ServersDown,
+    /// Storage has failed in another way.
+    Storage,
+}
+
+impl Outage {
+    /// Returns the outage that the `code` in a health check stands for, if any.
+    pub fn from_code(code: &str) -> Option<Outage> {
+        let causes = [(ErrorCode::ServersDown, Outage::ServersDown), (ErrorCode::Unhealthy, Outage::Storage)];
+        causes.into_iter().find(|(known, _)| known.as_str() == code).map(|(_, outage)| outage)
+    }
+
+    fn message(self) -> &'static str {
+        match self {
+            Outage::ServersDown => tr("Your changes can’t be saved yet because too many servers are down. \
+                 They’re stored on this device and will sync automatically."),
+            Outage::Storage => tr("Your changes can’t be saved yet because server storage is unavailable. \
+                 They’re stored on this device and will sync automatically."),
+        }
+    }
+}
+
 /// A document's user-facing status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DocumentStatus {
@@ -29,6 +56,8 @@ pub struct DocumentStatus {
     pub unsaved: u64,
     /// The progress of saving local changes.
     pub progress: SaveProgress,
+    /// The outage that keeps local changes from being saved, if the server has reported one.
+    pub outage: Option<Outage>,
     /// True if the server is rejecting the local changes.
     pub refused: bool,
     /// True if the unsaved changes are also on the local disk. False only if writing them failed.
@@ -61,6 +90,7 @@ impl Default for DocumentStatus {
             connection,
             unsaved,
             progress,
+            outage: None,
             refused: false,
             kept: true,
             is_unavailable: false,
@@ -135,6 +165,9 @@ impl DocumentStatus {
                 "The server isn’t accepting your latest changes, so no one else can see them. To \
                  keep them, copy them to another document.",
             ));
+        }
+        if let Some(outage) = self.outage.filter(|_| self.kept && self.unsaved > 0) {
+            return Some(outage.message());
         }
         match (self.connection, self.kept || self.unsaved == 0) {
             (ConnectionStatus::Offline, true) => {

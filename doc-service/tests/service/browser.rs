@@ -107,6 +107,23 @@ fn users_can_collaborate_on_a_spreadsheet_in_the_browser() {
 }
 
 #[test]
+fn web_app_explains_why_edits_are_pending() {
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &[]);
+    let created = json!({ "kind": "text", "id": "notes" });
+    assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
+    let mut ana = Yjs::run(&["servers-down.mjs", &stage.address()]);
+    ana.call("open", json!({}));
+
+    let owner = stage.cluster.owner_of("doc:{notes}");
+    stage.cluster.node_mut(owner).kill();
+    ana.call("typeAndReadBanner", json!({}));
+    stage.cluster.node_mut(owner).start();
+    ana.call("waitUntilSaved", json!({}));
+    assert_eq!(request(&stage.service, "GET", "/documents/notes/content?as=text", None).body, "pending");
+    assert_eq!(ana.call("faults", json!({})), json!([]));
+}
+
+#[test]
 fn keystrokes_are_applied_correctly_when_the_service_stalls() {
     let stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Quick", "id": "quick" });

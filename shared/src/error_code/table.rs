@@ -263,6 +263,8 @@ error_codes! {
 
     /// The service cannot reach the cluster, or the cluster did not respond in time.
     ClusterUnavailable = "cluster_unavailable", 503;
+    /// Too many servers are down to store enough copies of an edit.
+    ServersDown = "servers_down", 503;
     /// The cluster is out of memory.
     ClusterFull = "cluster_full", 503;
     /// The object store for version history, trash and images is unreachable.

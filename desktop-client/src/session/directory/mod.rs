@@ -16,6 +16,7 @@ use shared::names::DocumentId;
 use super::Body;
 use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
 use super::server::ServerAddress;
+use super::status::Outage;
 use crate::i18n::tr;
 
 pub mod cluster;
@@ -234,6 +235,14 @@ impl Directory {
             Directory::Cluster(_) => {
                 Err(DirectoryError::Rejected(tr("This feature requires a RustiDocs server.").to_owned()))
             }
+        }
+    }
+
+    /// Returns the reason why the service cannot save edits. Returns `None` if it can, or does not respond.
+    pub async fn outage(&self) -> Option<Outage> {
+        match self {
+            Directory::Service(service) => service.outage().await,
+            Directory::Cluster(_) => None,
         }
     }
 

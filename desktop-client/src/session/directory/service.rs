@@ -21,9 +21,10 @@ use crate::session::connection::ConnectionError;
 use crate::session::error_message::problem_message;
 use crate::session::limits::{
     CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX, FILE_DEADLINE,
-    SEARCH_DEADLINE,
+    HEALTH_DEADLINE, SEARCH_DEADLINE,
 };
 use crate::session::server::ServiceAddress;
+use crate::session::status::Outage;
 use crate::session::url::{document_path, path_segment};
 
 const DOCUMENTS: &str = "/documents";
@@ -128,6 +129,14 @@ impl ServiceDirectory {
         }
     }
 
+    pub(super) async fn outage(&self) -> Option<Outage> {
+        // Checking a token may need the storage that is down.
+        let anonymous = ServiceDirectory(ServiceAddress { token: None, ..self.0.clone() });
+        let (_, bytes) = anonymous.send(Method::GET, "/healthz", Body::Empty, HEALTH_DEADLINE).await.ok()?;
+        let health: Value = serde_json::from_slice(&bytes).ok()?;
+        Outage::from_code(health["code"].as_str()?)
+    }
+
     async fn exchange(
         &self,
         method: Method,
@@ -140,9 +149,20 @@ impl ServiceDirectory {
         Ok((status, serde_json::from_slice(&bytes).unwrap_or_default()))
     }
 
+    /// Like [`ServiceDirectory::send`], for a path in the API.
+    async fn transfer(
+        &self,
+        method: Method,
+        path: &str,
+        body: Body,
+        deadline: Duration,
+    ) -> Result<(StatusCode, Bytes), DirectoryError> {
+        self.send(method, &format!("{API_PREFIX}{path}"), body, deadline).await
+    }
+
     /// Sends a request and reads the response. `deadline` is the timeout for the start of the response. After
     /// that, there is no time limit as long as data keeps arriving.
-    async fn transfer(
+    async fn send(
         &self,
         method: Method,
         path: &str,
@@ -165,7 +185,7 @@ impl ServiceDirectory {
         };
         let mut request = Request::builder()
             .method(method)
-            .uri(format!("{}{API_PREFIX}{path}", self.0.prefix))
+            .uri(format!("{}{path}", self.0.prefix))
             .header(HOST, &self.0.authority)
             .header(CONTENT_TYPE, media_type);
         if let Some(token) = &self.0.token {

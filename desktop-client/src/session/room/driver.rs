@@ -30,6 +30,7 @@ use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpenRequestId};
 use crate::session::server::ServerAddress;
 
+mod health;
 mod leaving;
 
 /// Maximum interval between room ticks.
@@ -129,6 +130,8 @@ pub struct Driver {
     attempt: Option<Attempt>,
     attempt_at: Instant,
     backoff: Backoff,
+    health_check: Option<health::HealthCheck>,
+    health_check_at: Instant,
     sync_at: Option<Instant>,
     copy_at: Option<Instant>,
     /// True if remote edits are no longer written to the document's local copy.
@@ -183,6 +186,8 @@ impl Driver {
             attempt: None,
             attempt_at: now,
             backoff: Backoff::new(Rng::from_system()),
+            health_check: None,
+            health_check_at: now,
             sync_at: None,
             // The local copy may not include the edits in the journal yet.
             copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
@@ -220,6 +225,8 @@ impl Driver {
             self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone())));
         }
 
+        self.check_health_if_overdue();
+
         let wake = self.wake_at();
         let has_message = self.has_message();
         tokio::select! {
@@ -230,6 +237,7 @@ impl Driver {
                 if is_open { self.send_next() } else { self.to_server = None }
             }
             result = or_pending(self.attempt.as_mut()) => self.on_connect_result(result),
+            outage = or_pending(self.health_check.as_mut()) => self.on_health_checked(outage),
             () = sleep_until(wake) => {}
         }
         self.on_timer();
@@ -334,6 +342,8 @@ impl Driver {
     }
 
     fn on_saved(&mut self, number: u64) {
+        // Its result would be out of date.
+        self.health_check = None;
         let Some(journal) = &mut self.journal else { return };
         match journal.mark_saved(number, &self.room.pending) {
             Ok(()) if self.room.pending.is_empty() => self.room.kept = true,

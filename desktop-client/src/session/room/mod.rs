@@ -27,7 +27,7 @@ use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
 use super::pending::{LocalEdit, PendingEdits};
 use super::presence::RoomPresence;
 use super::saving::SaveTracker;
-use super::status::{ConnectionStatus, DocumentStatus};
+use super::status::{ConnectionStatus, DocumentStatus, Outage};
 
 pub mod driver;
 pub mod message;
@@ -50,6 +50,8 @@ pub struct Room {
     /// Why the last connection attempt was rejected.
     last_error: Option<String>,
     connected: Option<ActiveConnection>,
+    /// The outage that the last health check reported.
+    outage: Option<Outage>,
     /// True if the server rejects the pending edits.
     refused: bool,
     kept: bool,
@@ -98,6 +100,7 @@ impl Room {
             access: Access::without_auth(),
             last_error: None,
             connected: None,
+            outage: None,
             refused: false,
             kept: true,
             foreign: Vec::new(),
@@ -226,6 +229,7 @@ impl Room {
                 self.refused = false;
                 let saved = self.pending.mark_saved_through(number);
                 if saved {
+                    self.outage = None;
                     self.saving.record_ack(!self.pending.is_empty(), now_ms);
                 }
                 return saved.then_some(number);
@@ -308,6 +312,7 @@ impl Room {
             connection: self.connection,
             unsaved: self.pending.edit_count(),
             progress: self.saving.progress(!self.pending.is_empty(), now_ms),
+            outage: self.outage,
             refused: self.refused,
             kept: self.kept,
             is_unavailable: !self.ready && self.connection == ConnectionStatus::Offline,

@@ -232,3 +232,21 @@ fn offline_formula_conflict_is_reported_on_reopen() {
     SessionClient::sheet(&backend, "Ana", "budget")
         .wait_for("the conflict appears", |ana| ana.spreadsheet.conflicts(&Default::default()).total == 1);
 }
+
+#[test]
+fn banner_explains_why_edits_are_pending_until_the_servers_are_back() {
+    let mut backend = Backend::with_nodes(3);
+    let mut ana = SessionClient::text(&backend, "Ana", "notes");
+    ana.wait_saved();
+    let owner = backend.cluster.owner_of("doc:{notes}");
+    backend.cluster.node_mut(owner).kill();
+    ana.insert(0, "pending");
+    ana.wait_for_banner(
+        "Your changes can’t be saved yet because too many servers are down. They’re stored on this device \
+         and will sync automatically.",
+    );
+
+    backend.cluster.node_mut(owner).start();
+    ana.wait_saved();
+    assert_eq!(ana.reported.status.banner(), None);
+}

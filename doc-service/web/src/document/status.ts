@@ -5,6 +5,7 @@ import { messages } from '../messages'
 import type { Status } from '../session'
 import { fill, h, setText } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
+import { OutageMonitor } from './outage'
 import { type Progress, SaveTracker } from './saving'
 
 /** The initial status, used until the document reports its own. */
@@ -28,10 +29,11 @@ export function label(status: Status, progress: Progress): [string, IconName] {
   }
 }
 
-/** Returns the banner text, or an empty string. */
-export function banner({ connection, unsaved, kept, reason, notice }: Status): string {
+/** Returns the banner text, or an empty string. `outage` explains why saving is overdue, if that is known. */
+export function banner({ connection, unsaved, kept, reason, notice }: Status, outage: string): string {
   if (connection === 'ended') return reason
   if (connection === 'offline' && reason !== '') return reason
+  if (outage !== '' && unsaved > 0 && kept) return outage
   if (connection === 'offline') return kept ? messages.offlineKept : messages.offlineNotKept
   return unsaved > 0 && !kept ? messages.notKept : notice
 }
@@ -47,6 +49,7 @@ export class StatusLine {
   readonly banner = h('div', { class: 'banner', hidden: true })
   readonly element: HTMLElement
   private readonly saving = new SaveTracker()
+  private readonly outage = new OutageMonitor(() => this.show())
   private readonly label = h('span', { class: 'saving-label' })
   private readonly icon = h('span', { class: 'saving-icon' })
   private readonly calculation = h('span', { class: 'calculation', 'aria-live': 'polite' })
@@ -67,6 +70,7 @@ export class StatusLine {
 
   /** Applies a status change. */
   report(change: Partial<Status>): void {
+    if (change.unsaved !== undefined && change.unsaved < this.status.unsaved) this.outage.clear()
     this.status = { ...this.status, ...change }
     if (change.connection === 'online' && this.wasOffline) abortPolls()
     if (change.connection === 'online' || change.connection === 'offline') this.wasOffline = change.connection === 'offline'
@@ -78,14 +82,16 @@ export class StatusLine {
   private show(): void {
     clearTimeout(this.timer)
     const now = performance.now()
-    const [text, name] = label(this.status, this.saving.progress(now))
+    const progress = this.saving.progress(now)
+    if (progress === 'late' && this.status.connection !== 'ended') void this.outage.ask()
+    const [text, name] = label(this.status, progress)
     setText(this.label, text)
     if (this.shownIcon !== name) fill(this.icon, icon(name))
     this.shownIcon = name
     this.element.dataset.connection = this.status.connection
     setText(this.calculation, this.status.connection === 'online' ? (this.status.calculation ?? '') : '')
     setText(this.summary, this.status.summary)
-    const warning = banner(this.status)
+    const warning = banner(this.status, this.outage.message)
     this.banner.hidden = warning === ''
     setText(this.banner, warning)
     setText(this.spoken, warning)

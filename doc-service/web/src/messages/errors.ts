@@ -211,6 +211,8 @@ export function errorMessage(problem: Problem): string {
     // Temporary failures
     case 'cluster_unavailable':
       return tr('Server storage is temporarily unavailable. Try again in a moment.')
+    case 'servers_down':
+      return tr('Too many servers are down to save changes. Try again later.')
     case 'cluster_full':
       return tr('Server storage is full. Delete some documents, or contact an administrator.')
     case 'store_unavailable':

@@ -110,6 +110,12 @@ export const messages = {
   disconnected: tr('Not connected'),
   notSaved: (count: number) => trn('{count} unsaved change', '{count} unsaved changes', count),
   offlineKept: tr('You’re offline. Changes are saved on this device and will sync when you reconnect.'),
+  serversDown: tr(
+    'Your changes can’t be saved yet because too many servers are down. They’re stored on this device and will sync automatically.',
+  ),
+  storageDown: tr(
+    'Your changes can’t be saved yet because server storage is unavailable. They’re stored on this device and will sync automatically.',
+  ),
   offlineNotKept: tr('You’re offline. Keep this tab open until you reconnect, or you’ll lose your changes.'),
   notKept: tr('Your browser can’t store changes offline. Keep this tab open until they’re saved.'),
   /** Offline data stored in this browser. */

@@ -26,8 +26,8 @@ pub enum ClientError {
     /// executed if its reply was lost.
     #[error("deadline exceeded: {0}")]
     Deadline(String),
-    /// No cluster node is reachable.
-    #[error("no node is reachable: {0}")]
+    /// A node that the call needs is not reachable.
+    #[error("cannot reach a node: {0}")]
     Unreachable(String),
     /// The write was not sent, because a primary is configured in a way that could lose acknowledged writes.
     #[error("{address} has {setting}")]

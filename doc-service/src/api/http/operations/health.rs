@@ -49,10 +49,13 @@ pub async fn healthz(
     let HealthReport { saved, shard_errors, cluster, is_catching_up, releases } =
         service.health.request_check().await;
     let problems = cluster.problems;
+    // The apps show this cause to users whose edits are pending.
+    let is_server_down = problems.iter().any(|it| it.kind == ProblemKind::NotResponding);
+    let cause = if is_server_down { ErrorCode::ServersDown } else { ErrorCode::Unhealthy };
     let saved = saved.map_err(|error| {
         let causes = problems.iter().filter(|it| it.kind != ProblemKind::NotSaving);
         let reason = causes.fold(format!("{error}."), |reason, it| format!("{reason} {}", it.message));
-        HttpError::new(ErrorCode::Unhealthy, if may_know { &reason } else { SECRET_REASON })
+        HttpError::new(cause.clone(), if may_know { &reason } else { SECRET_REASON })
     })?;
     if is_catching_up {
         return Err(HttpError::new(ErrorCode::Unhealthy, "this server's replicas are still catching up"));
@@ -69,6 +72,9 @@ pub async fn healthz(
         "versions": versions,
         "unavailable_shards": shard_errors.len(),
     });
+    if !shard_errors.is_empty() {
+        health["code"] = cause.as_str().into();
+    }
     if problems.iter().any(|it| it.kind == ProblemKind::DamagedSlots) {
         health["status"] = "damaged".into();
         health["damage"] = Value::Null;
