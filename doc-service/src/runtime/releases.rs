@@ -56,7 +56,7 @@ struct Registration {
     /// The entry's field, which tells apart several services on one machine.
     id: String,
     release: Release,
-    /// When the entry was written, in Unix milliseconds.
+    /// Time of the last write, in Unix milliseconds.
     time_ms: u64,
 }
 

@@ -26,7 +26,8 @@ pub(crate) async fn run(world: Rc<World>) {
     let mut sent = 0;
     while world.stage.get() == SimStage::Load {
         sent += 1;
-        let (node, name) = (rng.below(world.plan.nodes() as u64) as usize, format!("global{sent}"));
+        let node = rng.below(world.plan.nodes() as u64) as usize;
+        let name = format!("global{sent}");
         let is_saved = add(&world.machines[node].name, &name).await == Some(true);
         trace::record("globals", format_args!("{name} on {} saved: {is_saved}", world.machines[node].name));
         if is_saved {

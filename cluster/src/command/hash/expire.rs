@@ -95,7 +95,8 @@ pub(super) fn expire(
     let fields = field_list::parse_with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
     let deadline = parse_expiry((form, 2), &args, now_ms, command)?;
     let change = ExpiryChange::at(deadline, now_ms);
-    let (mut hash, mut changed) = (context.hash_mut(key)?, Vec::new());
+    let mut hash = context.hash_mut(key)?;
+    let mut changed = Vec::new();
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         match hash.as_mut().filter(|hash| hash.view().get(name).is_some()) {
@@ -115,7 +116,8 @@ pub(super) fn expire(
 /// `HPERSIST key FIELDS count field…`
 pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let fields = field_list::parse_without_options(&args, WRONG_COUNT)?;
-    let (mut hash, mut changed) = (context.hash_mut(args.at(1))?, Vec::new());
+    let mut hash = context.hash_mut(args.at(1))?;
+    let mut changed = Vec::new();
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         let found = hash.as_mut().filter(|hash| hash.view().get(name).is_some());
@@ -163,7 +165,8 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         Some(Expiry::Persist) => Some(ExpiryChange::Persist),
         Some(Expiry::Keep) | None => None,
     };
-    let (mut hash, mut changed) = (context.hash_mut(key)?, Vec::new());
+    let mut hash = context.hash_mut(key)?;
+    let mut changed = Vec::new();
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         reply.put(hash.as_ref().and_then(|hash| hash.view().get(name)));

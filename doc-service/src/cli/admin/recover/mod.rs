@@ -40,7 +40,7 @@ const STALE_SLOTS: &str = "stale-slots";
 /// Timeout for the remaining nodes to agree on the new slot owners.
 const AGREE_MAX: Duration = Duration::from_secs(30);
 
-/// How long clients are expected to upload their copies of lost documents, in seconds.
+/// Time allowed for clients to upload their copies of lost documents, in seconds.
 const DATA_LOSS_S: i64 = 30 * 24 * 3_600;
 
 /// Cluster polling interval.
