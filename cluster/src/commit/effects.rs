@@ -6,6 +6,7 @@ use super::blocked::serve;
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest};
 use crate::keyspace::{PartitionLocks, Partitions, dump};
+use crate::log::renames;
 use crate::node::Node;
 
 /// Records a completed command's writes, unless the command supplied its own log records.
@@ -35,7 +36,13 @@ pub(super) fn record_effects(
             record_verbatim(effects, args);
             effects.end_part(slot);
         }
-        _ => record_values(locks, effects),
+        _ => {
+            let is_linked = matches!(spec.name, "rename" | "renamenx")
+                && renames::record_link(&node.keyspace, locks, effects, (args.at(1), args.at(2)));
+            if !is_linked {
+                record_values(locks, effects);
+            }
+        }
     }
 }
 

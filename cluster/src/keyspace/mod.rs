@@ -17,6 +17,7 @@
 //! - [`watch`]: keys watched by transactions; [`blocked`]: clients blocked on keys.
 //! - [`tracking`]: keys cached by clients.
 //! - [`undo`]: rollback of aborted scripts.
+//! - [`rename_links`]: slots that depend on the logs of other slots.
 
 pub mod alarm;
 pub mod blocked;
@@ -37,6 +38,7 @@ mod key_hasher;
 pub mod locks;
 pub mod partition;
 mod prefetch;
+pub mod rename_links;
 pub mod sieve;
 pub mod slot_table;
 pub mod tracking;
@@ -81,6 +83,8 @@ pub struct Keyspace {
     pub globals: globals::Globals,
     /// Values that are kept on disk.
     pub cold: cold::ColdValues,
+    /// Renames that were logged without their values.
+    pub rename_links: rename_links::RenameLinks,
     cells: Box<[Cell]>,
     /// The lock that enforces lock ordering. Operations that lock several partitions in ascending order
     /// acquire it in shared mode, and scripts acquire it in exclusive mode.
@@ -111,6 +115,7 @@ impl Keyspace {
         Keyspace {
             globals: globals::Globals::default(),
             cold: cold::ColdValues::default(),
+            rename_links: rename_links::RenameLinks::default(),
             cells,
             order: RwLock::new(()),
             hasher,

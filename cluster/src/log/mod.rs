@@ -2,17 +2,19 @@
 //!
 //! - [`replay`]: restores the keyspace. [`damage`]: handles slot ranges that cannot be restored.
 //! - [`rebuild`]: reads slots back while the node is running.
+//! - [`renames`]: logs a rename to another slot without the value.
 //! - [`snapshot_file`]: the RDB file for backups.
 
 pub mod damage;
 pub mod rebuild;
+pub mod renames;
 pub mod replay;
 pub mod snapshot_file;
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
-use persistence::{AppendOutcome, Fsync, Generation, Replay, RewritePolicy, Store};
+use persistence::{AppendOutcome, Fsync, Generation, Offsets, Replay, RewritePolicy, RewriteReport, Store};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::RANGES;
 use shared::slot::Slot;
@@ -50,6 +52,8 @@ pub struct Log {
     /// The log's end offset at the start of the current [`Log::with_frozen_offset`] call, or `u64::MAX` if no
     /// call is in progress.
     applied_up_to: AtomicU64,
+    /// See [`Log::linked_until`]. Locked while links are being materialized.
+    linked_until: Mutex<Offsets>,
 }
 
 impl Log {
@@ -200,7 +204,7 @@ impl Log {
                 continue;
             };
             let asks = self.asks.load(Ordering::Acquire);
-            self.rewrite(store, keyspace, range);
+            let has_succeeded = self.rewrite(store, keyspace, range);
             // After BGREWRITEAOF, previously deleted keys must not remain in either the base file or the
             // journal.
             if asks == self.asks.load(Ordering::Acquire)
@@ -208,8 +212,9 @@ impl Log {
             {
                 store.drop_journal();
             }
-            // Let the runtime cancel this task on shutdown.
-            time::sleep(Duration::ZERO).await;
+            // Even an empty pause lets the runtime cancel this task on shutdown.
+            let pause_ms = if has_succeeded || asked != 0 { 0 } else { REWRITE_LOOK_MS };
+            time::sleep(Duration::from_millis(pause_ms)).await;
         }
     }
 
@@ -242,8 +247,36 @@ impl Log {
         self.rewriting.lock()
     }
 
-    fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
+    /// Rewrites a range and records the outcome. Returns true on success.
+    fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) -> bool {
         let _rewriting = self.rewriting.lock();
+        match self.write_base(store, keyspace, range) {
+            Ok(report) => {
+                self.rewrites.fetch_add(1, Ordering::Relaxed);
+                self.rewrite_failed.fetch_and(!(1 << range), Ordering::Relaxed);
+                tracing::info!(
+                    range,
+                    entries = report.entries,
+                    bytes = report.base_bytes,
+                    "rewrote a range of the log"
+                );
+                true
+            }
+            Err(error) => {
+                self.rewrite_failed.fetch_or(1 << range, Ordering::Relaxed);
+                tracing::warn!(range, %error, "failed to rewrite a log range");
+                false
+            }
+        }
+    }
+
+    fn write_base(
+        &self,
+        store: &Store,
+        keyspace: &Keyspace,
+        range: usize,
+    ) -> Result<RewriteReport, CommandError> {
+        let _suspension = self.materialize_links(keyspace)?;
         let result = store.rewrite(range, |slot, dump| {
             let intake = self.lock_ingest(range);
             let partition = keyspace.lock_in_background(slot.partition());
@@ -260,22 +293,7 @@ impl Log {
             drop((globals_lock, partition, intake));
             cold.iter().for_each(|entry| push_base_entry(entry, &mut entries));
         });
-        match result {
-            Ok(report) => {
-                self.rewrites.fetch_add(1, Ordering::Relaxed);
-                self.rewrite_failed.fetch_and(!(1 << range), Ordering::Relaxed);
-                tracing::info!(
-                    range,
-                    entries = report.entries,
-                    bytes = report.base_bytes,
-                    "rewrote a range of the log"
-                );
-            }
-            Err(error) => {
-                self.rewrite_failed.fetch_or(1 << range, Ordering::Relaxed);
-                tracing::warn!(range, %error, "failed to rewrite a log range");
-            }
-        }
+        result.map_err(|error| CommandError::owned(error.to_string()))
     }
 
     /// Flushes all data to disk and closes the store.

@@ -16,22 +16,26 @@ use crate::pubsub::PubSub;
 ///
 /// # Errors
 ///
-/// Same as [`Store::replay_range`].
+/// Fails if the log cannot be read, or if a slot depends on a [link](super::renames) to another one.
 pub fn rebuild_slots(
     store: &Store,
     config: &Config,
     checkpoint: &Checkpoint,
     slots: &[Slot],
-) -> Result<Keyspace, persistence::Error> {
+) -> Result<Keyspace, String> {
     let now_ms = time::now_ms();
     let keyspace = Keyspace::new(rng::random_u64(), now_ms);
     let pubsub = PubSub::new(config.output_limit_pubsub);
     let clock = Clock { notify: Classes::default(), ..Clock::at(now_ms, config) };
     for slots in slots.chunk_by(|one, next| one.range() == next.range()) {
         let replay = KeyspaceReplay { keyspace: &keyspace, pubsub: &pubsub, clock };
-        store.replay_range(slots[0].range(), checkpoint, &SlotFilter { replay, slots })?;
+        let filter = SlotFilter { replay, slots };
+        store.replay_range(slots[0].range(), checkpoint, &filter).map_err(|error| error.to_string())?;
     }
-    Ok(keyspace)
+    match keyspace.rename_links.end_replay().first() {
+        Some(slot) => Err(format!("slot {slot} depends on the log of another slot until the node restarts")),
+        None => Ok(keyspace),
+    }
 }
 
 /// Replays only the listed slots.

@@ -2,7 +2,7 @@
 //!
 //! Each log record holds one or more requests encoded as RESP arrays. They are replayed by the regular
 //! handlers with expiry disabled, since every removal was logged. `FLUSHALL`, `FLUSHDB database` and `SWAPDB`
-//! apply only to the slot they were logged for.
+//! apply only to the slot they were logged for. [`renames`](super::renames) defines three more records.
 //!
 //! A base file entry consists of:
 //!
@@ -17,24 +17,26 @@ use std::cell::RefCell;
 use std::ops::Range;
 
 use persistence::{Replay, SlotEntries};
-use shared::limits::BULK_BYTES_MAX;
+use shared::limits::ITEM_BYTES_MAX;
 use shared::resp::Protocol;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
+use super::renames::{RENAME_IN, RENAME_OUT, RESET_SLOT};
 use crate::command::key_context::{CommandMode, KeyContext};
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, CommandError, Reply, table};
 use crate::keyspace::cold::Unreadable;
-use crate::keyspace::database::{Database, PREFIX_BYTES};
+use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::{self, Global};
-use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
+use crate::keyspace::rename_links::LinkId;
+use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
 
-/// Request limits for replay, where a stored key can be longer than any client argument.
+/// Request limits for replay, where a stored key or a dump can be longer than any client argument.
 const BOUNDS: RequestLimits =
-    RequestLimits { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..RequestLimits::AUTHENTICATED };
+    RequestLimits { bulk_bytes_max: ITEM_BYTES_MAX, ..RequestLimits::AUTHENTICATED };
 
 thread_local! {
     static BUFFERS: RefCell<(PendingEffects, Vec<u8>, Vec<Range<usize>>)> = RefCell::default();
@@ -75,6 +77,17 @@ pub fn write_restore_effect(entry: &[u8], out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
+/// Returns the link ID in a record for one half of a rename.
+fn parse_link(args: &Args<'_>) -> Result<LinkId, String> {
+    let id = (args.len() == 3).then(|| std::str::from_utf8(args.at(2)).ok()?.parse().ok());
+    id.flatten().ok_or_else(|| "a logged rename has no valid link".into())
+}
+
+fn take_key(partition: &mut Partition, slot: Slot, key: &[u8]) -> Option<KeyEntry> {
+    let position = partition.find(slot, key)?;
+    partition.remove(slot, position)
+}
+
 /// Populates a keyspace from a log. Ranges are replayed in parallel, each touching only its own partitions.
 pub struct KeyspaceReplay<'k> {
     /// The keyspace to fill.
@@ -99,11 +112,34 @@ impl Replay for KeyspaceReplay<'_> {
     }
 
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String> {
+        let links = &self.keyspace.rename_links;
+        if effect == RESET_SLOT {
+            links.mark_materialized(slot);
+            drop(self.keyspace.lock(slot.partition()).take_slot(slot));
+            return Ok(());
+        }
+        if links.postpone_if_waiting(slot, effect) {
+            return Ok(());
+        }
         self.apply_effect_locked(&mut PartitionLocks::One(self.keyspace.lock(slot.partition())), slot, effect)
     }
 }
 
 impl KeyspaceReplay<'_> {
+    /// Applies the effects that had to wait for a value from another slot. Call this once the whole log has
+    /// been replayed. Returns the slots whose value was not in the log; their replay stops at that point.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`KeyspaceReplay::apply_effect_locked`].
+    pub fn finish(&self) -> Result<Vec<Slot>, String> {
+        let links = &self.keyspace.rename_links;
+        while let Some((slot, effects)) = links.take_resumable() {
+            self.effect(slot, &effects)?;
+        }
+        Ok(links.end_replay())
+    }
+
     /// Restores a base file entry.
     ///
     /// # Errors
@@ -134,7 +170,11 @@ impl KeyspaceReplay<'_> {
                 match decode_with_limits(&BOUNDS, &effect[at..], arg_ranges) {
                     Ok(DecodedRequest::Request { consumed }) if !arg_ranges.is_empty() => {
                         let args = Args::new(&effect[at..], arg_ranges, &[]);
-                        self.run(locks, slot, args, (effects, reply))?;
+                        if !args.is_keyword(0, RENAME_IN) {
+                            self.run(locks, slot, args, (effects, reply))?;
+                        } else if !self.rename_in(locks, slot, args, &effect[at..])? {
+                            break;
+                        }
                         at += consumed;
                     }
                     _ => return Err("a logged effect is not a valid request".into()),
@@ -142,6 +182,24 @@ impl KeyspaceReplay<'_> {
             }
             Ok(())
         })
+    }
+
+    /// Replays the second half of a link. Returns false if it was postponed, along with the `remaining`
+    /// requests of its record.
+    fn rename_in(
+        &self,
+        locks: &mut PartitionLocks<'_>,
+        slot: Slot,
+        args: Args<'_>,
+        remaining: &[u8],
+    ) -> Result<bool, String> {
+        let Some(entry) = self.keyspace.rename_links.receive(parse_link(&args)?, slot, remaining) else {
+            return Ok(false);
+        };
+        let partition = locks.partition(slot.partition());
+        drop(take_key(partition, slot, args.at(1)));
+        partition.insert(slot, entry.renamed(args.at(1)));
+        Ok(true)
     }
 
     fn run(
@@ -154,6 +212,12 @@ impl KeyspaceReplay<'_> {
         let name = String::from_utf8_lossy(args.at(0)).into_owned();
         if args.is_keyword(0, "flushall") {
             drop(locks.partition(slot.partition()).take_slot(slot));
+            return Ok(());
+        }
+        if args.is_keyword(0, RENAME_OUT) {
+            let link = parse_link(&args)?;
+            let entry = take_key(locks.partition(slot.partition()), slot, args.at(1));
+            self.keyspace.rename_links.send(link, entry);
             return Ok(());
         }
         if args.is_keyword(0, "setglobal") && args.len() == 3 {

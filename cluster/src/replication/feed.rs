@@ -19,6 +19,7 @@ use super::catch_up::{self, ScanBudget};
 use super::digests::DigestSender;
 use super::entries;
 use super::frame::{self, HEADER_BYTES, PrimaryFrame, RANGE_DIGESTS_BYTES_MAX, RangeDigests, SyncMode};
+use crate::command::CommandError;
 use crate::node::Node;
 use crate::node::replicas::{Ack, FeedGuard};
 use crate::node::stats::Counter;
@@ -44,6 +45,9 @@ pub enum FeedError {
     /// A log error.
     #[error("{0}")]
     Store(#[from] persistence::Error),
+    /// Linked renames could not be materialized.
+    #[error("{0}")]
+    Links(#[from] CommandError),
     /// The replica violated the protocol.
     #[error("the replica sent an unexpected message")]
     Protocol,
@@ -89,6 +93,11 @@ pub async fn serve(
     let listed = feeds.add(SocketAddr::new(peer.ip(), replica.port), replica.copy);
     if !node.replication.can_feed_replicas() {
         return Err(FeedError::Ended);
+    }
+    // Replicas never see linked renames, so those must be in the log files before the feed follows the log.
+    let _suspension = node.log.materialize_links(&node.keyspace)?;
+    if store.written_end_offsets().iter().zip(node.log.linked_until()).any(|(written, end)| *written < end) {
+        store.wait_written(store.generation()).await?;
     }
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
     let (reader, writer) = stream.split();
@@ -220,13 +229,14 @@ impl<'f> Feed<'f> {
     async fn send_plan(&mut self, replica: &ReplicaState) -> Result<(), FeedError> {
         let (history, ends) = (self.store.history(), *self.follower.start_offsets());
         let agreed = history.common_prefix(&ends, &replica.history, &replica.ends);
+        let linked_until = self.node.log.linked_until();
         let mut backlog = Backlog::default();
         let mut modes = [SyncMode::Full; RANGES];
         for range in 0..RANGES {
             // A replica with no data for the range is consistent with any log.
             let from =
                 if replica.ends[range] == 0 { 0 } else { agreed.map_or(u64::MAX, |agreed| agreed[range]) };
-            if from != replica.ends[range] || from > ends[range] {
+            if from != replica.ends[range] || from > ends[range] || from < linked_until[range] {
                 continue;
             }
             if from < ends[range] {

@@ -38,7 +38,9 @@ const BACKOFF_MS_MIN: u64 = 100;
 const BACKOFF_MS_MAX: u64 = 1_000;
 
 /// If no client is waiting, the replica sends an acknowledgment after being idle for this many milliseconds.
-const ACK_MS: u64 = 5;
+/// While edits keep arriving, the next request for an ack usually comes sooner, which saves a round of
+/// wakeups.
+const ACK_MS: u64 = 50;
 /// Maximum ack delay, in milliseconds.
 const ACK_MS_MAX: u64 = 1_000;
 /// A replica assumes that it was suspended if an ack is this many milliseconds late, or if it reads nothing
@@ -111,6 +113,15 @@ pub async fn run(node: Arc<Node>) {
                 }
             }
             ReplicationRole::Replica { source, may_replace } => {
+                // Once the log is a copy of the primary's, this node can no longer append to it.
+                let _suspension = match node.log.materialize_links(&node.keyspace) {
+                    Ok(suspension) => suspension,
+                    Err(error) => {
+                        tracing::error!(%error, "cannot replicate until renamed values have been logged");
+                        sleep_or_role_change(&mut roles, BACKOFF_MS_MAX).await;
+                        continue;
+                    }
+                };
                 // In a cluster, the primary may have a new address, or another node may be primary.
                 let source = node.my_primary().unwrap_or(source);
                 let opened = tokio::select! {

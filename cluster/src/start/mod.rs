@@ -269,7 +269,13 @@ fn load(
     // Replayed writes are not new changes, so they do not trigger notifications.
     let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), config) };
     let replay = KeyspaceReplay { keyspace: &keyspace, pubsub, clock };
-    let log = Log::open(config, damaged, &cold::SpillingReplay { replay, config, bytes: 0.into() })?;
+    let spilling = cold::SpillingReplay { replay, config, bytes: 0.into() };
+    let log = Log::open(config, damaged, &spilling)?;
+    log.finish_replay(&spilling.replay).map_err(|reason| persistence::Error::Replay {
+        file: damage::log_dir(config),
+        offset: 0,
+        reason,
+    })?;
     Ok((keyspace, log))
 }
 

@@ -2,8 +2,6 @@
 
 use std::borrow::Cow;
 
-use shared::limits::BULK_BYTES_MAX;
-
 use crate::command::expiry_format::ExpiryFormat;
 use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::database::Database;
@@ -43,7 +41,7 @@ fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> R
     if !replace && context.exists(to) {
         return Ok(false);
     }
-    // A rename across slots logs the value, and must not fail after the key has moved.
+    // A rename across slots may log the value, and must not fail after the key has moved.
     context.move_to_memory(from)?;
     context.rename(from, to);
     context.signal_ready(to);
@@ -146,9 +144,7 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         dump::dump(&entry, &mut logged)?;
         (entry, Cow::Owned(dump::with_checksum(logged)))
     } else {
-        let bytes = dump::verify_checksum(args.at(3))
-            .filter(|bytes| bytes.len() <= BULK_BYTES_MAX)
-            .ok_or(BAD_ENVELOPE)?;
+        let bytes = dump::verify_checksum(args.at(3)).ok_or(BAD_ENVELOPE)?;
         (dump::restore(key, bytes, deadline, clock).map_err(|_| BAD_DATA)?, Cow::Borrowed(args.at(3)))
     };
     if deadline < now {

@@ -4,4 +4,5 @@ mod broken_disk;
 mod full_disk;
 mod multi_slot;
 pub(crate) mod recovery;
+mod renames;
 mod snapshots;

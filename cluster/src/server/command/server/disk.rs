@@ -44,6 +44,7 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
 fn write_snapshot(node: &Node) -> Result {
     let store = require_store(node)?;
     let _paused = node.log.pause_rewrites();
+    let _suspension = node.log.materialize_links(&node.keyspace)?;
 
     let locks = PartitionLocks::all(&node.keyspace);
     let checkpoint = store.checkpoint();
