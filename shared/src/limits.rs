@@ -165,8 +165,8 @@ pub const SUBSCRIPTION_MESSAGES_MAX: usize = 4_096;
 /// Maximum number of bytes queued per subscription. The last message may push the queue over this limit.
 pub const SUBSCRIPTION_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Interval between *saved* barriers on the same shard, in milliseconds. Edits are batched during this
-/// interval.
+/// Minimum interval between *saved* barriers on the same shard, in milliseconds. Edits are batched during
+/// this interval. It grows to twice as much on a service with many open documents.
 pub const BARRIER_INTERVAL_MS: u64 = 20;
 
 /// Maximum bytes of published but unsaved edits per client.

@@ -1,6 +1,6 @@
 //! Per-shard durability barriers, which confirm that published edits are *saved*.
 //!
-//! As long as edits keep arriving, barriers run one at a time, at most once every [`BARRIER_INTERVAL_MS`].
+//! As long as edits keep arriving, barriers run one at a time, with a minimum interval between them.
 //! Each barrier closes the current batch of edits, waits for the server's replies, and sends `WAITAOF` (or
 //! `WAIT` if the server does not support `WAITAOF`).
 //!
@@ -29,7 +29,6 @@ use crate::client::nodes::Lane;
 use crate::client::topology;
 use crate::task;
 use crate::time::{Duration, Instant, sleep, sleep_until};
-use shared::limits::BARRIER_INTERVAL_MS;
 use shared::resp::Value;
 
 /// Server-side timeout for one `WAITAOF`, after which the barrier retries.
@@ -95,8 +94,9 @@ impl ShardPublisher {
                 task::spawn(republish(Arc::downgrade(&publishers), lost));
             }
 
+            let interval = publishers.open_documents.barrier_interval();
             drop(publishers);
-            sleep_until(started + Duration::from_millis(BARRIER_INTERVAL_MS)).await;
+            sleep_until(started + interval).await;
         }
     }
 

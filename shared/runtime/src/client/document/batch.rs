@@ -17,6 +17,7 @@ use crate::client::connection::LinkRequest;
 use crate::nonblocking::after_ready_tasks;
 use crate::time::{Duration, Instant, sleep_until};
 use crate::{SIMULATED, task};
+use shared::limits::BARRIER_INTERVAL_MS;
 use shared::resp::Value;
 
 /// Minimum interval between batches, per open document. The first edit after a pause is never delayed. The
@@ -25,6 +26,9 @@ const INTERVAL_PER_DOCUMENT: Duration = Duration::from_micros(if SIMULATED { 3_0
 
 /// Upper limit for that interval.
 const INTERVAL_MAX: Duration = Duration::from_millis(10);
+
+/// Number of batch intervals in a barrier interval, once that exceeds [`BARRIER_INTERVAL_MS`].
+const BATCHES_PER_BARRIER: u32 = 4;
 
 /// The resolution of tokio's timers. Shorter delays are skipped.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(1);
@@ -58,6 +62,12 @@ pub(super) struct OpenGuard {
 impl OpenDocuments {
     pub(super) fn guard(&self) -> OpenGuard {
         OpenGuard { _count: Arc::clone(&self.0) }
+    }
+
+    /// Returns the minimum interval between a shard's barriers. Each barrier costs an fsync on every copy, so
+    /// a busy client lets several batches share one.
+    pub(super) fn barrier_interval(&self) -> Duration {
+        (BATCHES_PER_BARRIER * self.batch_interval()).max(Duration::from_millis(BARRIER_INTERVAL_MS))
     }
 
     fn batch_interval(&self) -> Duration {
