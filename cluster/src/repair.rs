@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use persistence::{RepairMode, RepairReport};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::owner::run_as_owner;
+use shared::format::{self, FORMAT_FILE};
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
 use crate::command::{Args, table};
 use crate::keyspace::database::Database;
+use crate::topology::nodes_conf::file::{LoadError, load};
 
 /// The output of `--help`.
 pub const USAGE: &str = "\
@@ -32,13 +34,14 @@ const DEPTH_MAX: usize = 3;
 /// # Errors
 ///
 /// Fails if the arguments do not specify exactly one directory, the directory contains no store, a store is
-/// in use, or an I/O error occurs.
+/// in use or too new, or an I/O error occurs.
 pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
     let [dir] = args else { return Err("specify exactly one directory".to_owned()) };
     let (stores, mut is_sound) = (find_stores(Path::new(dir), DEPTH_MAX), true);
     if stores.is_empty() {
         return Err(format!("{dir} contains no node data"));
     }
+    check_formats(Path::new(dir), &stores)?;
     run_as_owner(&stores)?;
     for store in stores {
         let done = match repairs {
@@ -62,6 +65,19 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
         is_sound &= left.is_empty();
     }
     Ok(is_sound)
+}
+
+/// Refuses data from a later release, which could look like damage to this one.
+fn check_formats(dir: &Path, stores: &[PathBuf]) -> Result<(), String> {
+    let level = fs::read_to_string(dir.join(FORMAT_FILE)).ok().and_then(|text| text.trim().parse().ok());
+    level.map_or(Ok(()), format::check).map_err(|error| error.to_string())?;
+    for store in stores {
+        persistence::check_version(store).map_err(|error| error.to_string())?;
+        if let Err(error @ LoadError::TooNew { .. }) = load(&store.with_file_name("nodes.conf")) {
+            return Err(error.to_string());
+        }
+    }
+    Ok(())
 }
 
 /// Returns the keys that a logged write changes, and true if that list is complete.

@@ -13,6 +13,7 @@ use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
 use rustidocs_runtime::{SIMULATED, clock};
 use rustix::process::{Resource, getrlimit, setrlimit};
+use shared::format::FORMAT_FILE;
 use shared::format::FORMAT_MAX;
 
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
@@ -27,7 +28,7 @@ use crate::local_node::{LocalNode, LocalNodeError};
 use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::{Health, HealthProblem, ServiceStore};
-use crate::runtime::releases::{self, FORMAT_FILE, FormatError};
+use crate::runtime::releases::{self, FormatError};
 use crate::service::Service;
 use crate::store::history::expiry::Retention;
 use crate::store::history::store::Store;

@@ -16,6 +16,9 @@ pub const FORMAT_MAX: u32 = 2;
 /// The level from which `nodes.conf` records whether its node is up to date.
 pub const FORMAT_FRESHNESS: u32 = 2;
 
+/// The file in a service's data directory that holds its format level.
+pub const FORMAT_FILE: &str = "format";
+
 /// The version of this build.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 

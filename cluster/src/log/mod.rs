@@ -277,6 +277,9 @@ impl Log {
         range: usize,
     ) -> Result<RewriteReport, CommandError> {
         let _suspension = self.materialize_links(keyspace)?;
+        if self.is_damaged() && self.has_links() {
+            return Err(CommandError::from_static("a damaged range may need a renamed value from this log"));
+        }
         let result = store.rewrite(range, |slot, dump| {
             let intake = self.lock_ingest(range);
             let partition = keyspace.lock_in_background(slot.partition());

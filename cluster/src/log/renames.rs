@@ -7,6 +7,7 @@
 
 use persistence::Offsets;
 use rustidocs_runtime::rng::random_u64;
+use shared::limits::ITEM_BYTES_MAX;
 use shared::slot::Slot;
 
 use super::Log;
@@ -14,6 +15,7 @@ use super::replay::KeyspaceReplay;
 use crate::command::CommandError;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::entry::KeyEntry;
+use crate::keyspace::globals::Global;
 use crate::keyspace::rename_links::LinkSuspension;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 
@@ -41,6 +43,10 @@ pub fn record_link(
     (from, to): (&[u8], &[u8]),
 ) -> bool {
     let target = Slot::for_key(to);
+    // A copy of a slot's keys would not replace the postponed records of users and functions.
+    if target == Global::slot() {
+        return false;
+    }
     let partition = locks.partition(target.partition());
     let entry = partition.find(target, to).and_then(|position| partition.at(target, position));
     let bytes = entry.filter(|entry| entry.as_object().is_some()).map_or(0, KeyEntry::memory);
@@ -89,7 +95,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// Fails if the log rejects the write or a cold value is damaged.
+    /// Fails if the log rejects the write, or if a value is damaged or too large.
     pub fn materialize_links<'k>(&self, keyspace: &'k Keyspace) -> Result<LinkSuspension<'k>, CommandError> {
         let links = &keyspace.rename_links;
         let suspension = links.suspend();
@@ -119,6 +125,11 @@ impl Log {
     pub fn linked_until(&self) -> Offsets {
         *self.linked_until.lock()
     }
+
+    /// Returns true if the logs may contain links, as of the last [`Log::materialize_links`].
+    pub fn has_links(&self) -> bool {
+        self.linked_until().iter().any(|end| *end > 0)
+    }
 }
 
 /// Returns the effects that replace these slots with their current contents.
@@ -129,6 +140,10 @@ fn copy_slots(locks: &mut PartitionLocks<'_>, slots: &[Slot]) -> Result<Vec<(Slo
         for entry in locks.partition(slot.partition()).table(slot).iter() {
             let mut effect = Vec::new();
             dump::write_restore(entry, &mut effect)?;
+            // The store would reject this item, and all writes after it.
+            if effect.len() > ITEM_BYTES_MAX {
+                return Err(CommandError::from_static("ERR a renamed value is too large for the log"));
+            }
             effects.push((slot, effect));
         }
     }

@@ -94,10 +94,11 @@ pub async fn serve(
     if !node.replication.can_feed_replicas() {
         return Err(FeedError::Ended);
     }
-    // Replicas never see linked renames, so those must be in the log files before the feed follows the log.
+    // Replicas never see linked renames, so the feed must start after them. After a crash, this node
+    // must not have to log other records at offsets that the replica already has.
     let _suspension = node.log.materialize_links(&node.keyspace)?;
-    if store.written_end_offsets().iter().zip(node.log.linked_until()).any(|(written, end)| *written < end) {
-        store.wait_written(store.generation()).await?;
+    if node.log.has_links() {
+        store.wait_durable(store.generation()).await?;
     }
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
     let (reader, writer) = stream.split();

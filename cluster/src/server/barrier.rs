@@ -54,10 +54,13 @@ impl ReplyDependencies {
     /// started, which is no reason to withhold the replies.
     #[inline]
     pub(super) fn before_key_access(&mut self, replication: &Replication) {
-        if !self.keys && !replication.is_replica() {
-            self.keys = true;
+        if replication.is_replica() {
+            return;
+        }
+        if !self.keys && self.wrote.is_none() {
             self.promotions = replication.promotion_count();
         }
+        self.keys = true;
     }
 
     /// Adds a write that was appended to the log.

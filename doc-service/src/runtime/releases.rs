@@ -8,7 +8,7 @@ use rustidocs_runtime::client::{Client, ClientConfig, ClientError, Command};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
-use shared::format::{self, FORMAT_MAX, FORMAT_MIN, TooNew, VERSION};
+use shared::format::{self, FORMAT_FILE, FORMAT_MAX, FORMAT_MIN, TooNew, VERSION};
 use shared::resp::Value;
 
 use super::cluster_status::{self, NodeStatus};
@@ -18,9 +18,6 @@ const FORMAT_KEY: &str = "docs:{releases}:format";
 
 /// Key of the hash that has a [`Registration`] for each service.
 const SERVICES_KEY: &str = "docs:{releases}:services";
-
-/// The file in the data directory that holds its format level.
-pub const FORMAT_FILE: &str = "format";
 
 /// Maximum age of a running service's registration, in milliseconds.
 const RUNNING_MS: u64 = 90_000;

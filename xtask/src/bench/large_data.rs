@@ -29,11 +29,11 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let mut rows = vec![snapshot_memory()?, snapshot_stall(rounds)?, sync_memory()?];
     rows.extend(renames()?);
     let how = format!(
-        "Both servers run in standalone mode with `appendfsync everysec`. The 500 MB are {STRINGS} strings \
-         that cannot be compressed. The stall is the highest latency of one client that sends `SET` and \
-         `INFO`, as the median of {rounds} snapshots. Each renamed collection has {MEMBERS} members. For \
-         RENAME, the table shows the fastest of {RENAMES} attempts, because scheduling delays can exceed \
-         the latency itself."
+        "Both servers run in standalone mode with `appendfsync everysec`, and have no replicas. The 500 MB \
+         are {STRINGS} strings that cannot be compressed. The stall is the highest latency of one client \
+         that sends `SET` and `INFO`, as the median of {rounds} snapshots. Each renamed collection has \
+         {MEMBERS} members. For RENAME, the table shows the fastest of {RENAMES} attempts, because \
+         scheduling delays can exceed the latency itself."
     );
     Ok(vec![ReportSection::new("Snapshots, syncs and renames", "Valkey 9.1", &how, rows)])
 }

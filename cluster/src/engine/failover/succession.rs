@@ -50,7 +50,8 @@ impl Engine {
         }
         let owns_our_slots =
             |member: &Member| member.is_voter() && (member.shard == me.shard || member.id == sender);
-        if self.topology.log_term.is_none() || !self.topology.members().any(owns_our_slots) {
+        let has_never_synced = self.topology.log_term.is_none() && self.own_in_sync_set().is_none();
+        if has_never_synced || !self.topology.members().any(owns_our_slots) {
             tracing::info!(primary = %sender, "the primary was reset; joining its new shard");
             self.follow(sender);
         }

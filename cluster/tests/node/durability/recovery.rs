@@ -478,3 +478,14 @@ fn blocking_pop_is_persisted_across_a_crash() {
     assert_eq!(client.cmd("EXISTS other"), ":0");
     assert_eq!(client.cmd("LRANGE moved 0 -1"), "*[$c]");
 }
+
+#[test]
+fn repair_refuses_data_from_a_later_release() {
+    let mut server = start();
+    server.node.terminate();
+    fs::write(server.node.dir().join("format"), "999\n").unwrap();
+    let mut repair = Command::new(binary::workspace_binary(binary::NODE));
+    let output = repair.arg("repair").arg(server.node.dir()).output().unwrap();
+    assert!(!output.status.success());
+    assert!(String::from_utf8_lossy(&output.stderr).contains("the data has format 999"), "{output:?}");
+}

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::{binary, test_seed, wait};
+use shared::slot::Slot;
 
 use crate::durability::recovery::{SAVED, kill_and_start, log_file_for_key};
 use crate::replication::{assert_same_data, primary, replica_of, rewrite};
@@ -109,6 +110,21 @@ fn renamed_value_survives_a_rewrite_of_only_its_old_range() {
     client.cmd("CONFIG SET auto-aof-rewrite-percentage 100 auto-aof-rewrite-min-size 3000000");
     wait::until("a range is rewritten", || server.info_number("persistence", "aof_rewrites") > 0);
     assert_survives_crash(&mut server);
+}
+
+#[test]
+fn users_survive_a_rename_into_the_slot_that_logs_them() {
+    let mut server = primary();
+    let mut client = server.connect();
+    // The source is in the last range to be replayed, and is large enough to take a while.
+    for _ in 0..10 {
+        fill(&mut client, "a", 0);
+    }
+    assert_eq!(Slot::for_key(b"k596").number(), 0);
+    for line in ["RENAME a k596", "ACL SETUSER ana on", "SAVE"] {
+        assert_eq!(client.cmd(line), "+OK");
+    }
+    assert!(kill_and_start(&mut server).cmd("ACL USERS").contains("ana"));
 }
 
 #[test]

@@ -168,3 +168,16 @@ fn replica_joins_the_new_shard_of_a_primary_that_was_reset() {
     let shards = [3, 4].map(|node| network.execute(node, |engine, _, _| engine.topology().me().shard));
     assert_eq!(shards[0], shards[1]);
 }
+
+#[test]
+fn in_sync_replica_stays_in_its_shard_when_the_primary_is_reset() {
+    let mut shards = Shards::new(1, 1);
+    shards.write_until_saved(0, 5);
+    hand_over(&mut shards, 3);
+    let shard = shards.shard(0);
+
+    shards.network.execute(3, |engine, now, rng| engine.reset(None, now, rng));
+    shards.network.meet(3, 0);
+    shards.network.run(4 * TIMEOUT_MS);
+    assert_eq!(shards.shard(0), shard);
+}
