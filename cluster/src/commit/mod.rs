@@ -27,6 +27,7 @@ pub mod route;
 mod undeclared;
 
 use rustidocs_runtime::task;
+use rustidocs_runtime::time::{self, Duration};
 use shared::slot::Slot;
 
 pub use self::blocked::{KeyWait, dequeue};
@@ -48,6 +49,10 @@ use crate::keyspace::undo::UndoLog;
 use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 use crate::pubsub::PubSub;
+
+/// Delay before large values are freed. The thread that frees them could otherwise take the CPU from the one
+/// that is about to send the reply.
+const FREE_DELAY: Duration = Duration::from_millis(2);
 
 /// Outcome of a command.
 pub enum CommandOutcome {
@@ -333,6 +338,7 @@ fn free_in_background(node: &Node, effects: &mut PendingEffects) {
     let values = std::mem::take(&mut effects.large_values);
     // The caller may be a script's thread, which has no runtime.
     node.workers.spawn(async move {
+        time::sleep(FREE_DELAY).await;
         task::spawn_blocking(move || drop(values));
     });
 }
