@@ -16,7 +16,8 @@ use crate::pubsub::PubSub;
 ///
 /// # Errors
 ///
-/// Fails if the log cannot be read, or if a slot depends on a [link](super::renames) to another one.
+/// Fails if the log cannot be read, or if a slot depends on a [link](super::renames) to one that is not
+/// listed.
 pub fn rebuild_slots(
     store: &Store,
     config: &Config,
@@ -32,8 +33,9 @@ pub fn rebuild_slots(
         let filter = SlotFilter { replay, slots };
         store.replay_range(slots[0].range(), checkpoint, &filter).map_err(|error| error.to_string())?;
     }
-    match keyspace.rename_links.end_replay().first() {
-        Some(slot) => Err(format!("slot {slot} depends on the log of another slot until the node restarts")),
+    let incomplete = KeyspaceReplay { keyspace: &keyspace, pubsub: &pubsub, clock }.finish()?;
+    match incomplete.first() {
+        Some(slot) => Err(format!("slot {slot} depends on the log of another slot")),
         None => Ok(keyspace),
     }
 }

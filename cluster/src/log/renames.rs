@@ -16,7 +16,7 @@ use crate::command::CommandError;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::Global;
-use crate::keyspace::rename_links::LinkSuspension;
+use crate::keyspace::rename_links::{LINKED_BYTES_MIN, LinkSuspension};
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 
 /// `RENAMEOUT key link`: removes a key, and keeps its value for the other half of the link.
@@ -27,9 +27,6 @@ pub(super) const RENAME_IN: &str = "renamein";
 
 /// A complete effect that empties a slot, even while the slot is waiting for a link. Its keys follow.
 pub(super) const RESET_SLOT: &[u8] = b"*1\r\n$9\r\nresetslot\r\n";
-
-/// Minimum memory usage of a linked value, in bytes. Logging a smaller one takes well under a millisecond.
-const LINKED_BYTES_MIN: usize = 256 * 1024;
 
 /// Maximum number of keys in the new slot. Adding up their sizes must be cheap.
 const TARGET_KEYS_MAX: usize = 10_000;
@@ -56,7 +53,7 @@ pub fn record_link(
     let is_worthwhile = bytes >= LINKED_BYTES_MIN
         && table.len() <= TARGET_KEYS_MAX
         && table.iter().map(KeyEntry::memory).sum::<usize>() <= 2 * bytes;
-    if !is_worthwhile || !keyspace.rename_links.try_link(target) {
+    if !is_worthwhile || !keyspace.rename_links.try_link(Slot::for_key(from), target, bytes) {
         return false;
     }
 
@@ -110,7 +107,7 @@ impl Log {
             let effects = copy_slots(&mut locks, &targets)?;
             // One slot may have received its value from another, so a crash must keep all copies or none.
             self.append_atomic(effects.iter().map(|(slot, effect)| (*slot, effect.as_slice())))?;
-            targets.into_iter().for_each(|slot| links.mark_materialized(slot));
+            links.mark_all_materialized();
         }
 
         if links.take_has_new_links()

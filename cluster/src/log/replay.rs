@@ -217,7 +217,7 @@ impl KeyspaceReplay<'_> {
         if args.is_keyword(0, RENAME_OUT) {
             let link = parse_link(&args)?;
             let entry = take_key(locks.partition(slot.partition()), slot, args.at(1));
-            self.keyspace.rename_links.send(link, entry);
+            self.keyspace.rename_links.send(link, slot, entry);
             return Ok(());
         }
         if args.is_keyword(0, "setglobal") && args.len() == 3 {

@@ -59,7 +59,8 @@ fn repair(node: &Node) -> Duration {
     let damaged = node.keyspace.cold.stats.damaged_slots();
     let by_range = damaged.chunk_by(|one, next| one.range() == next.range());
     for slots in by_range.flat_map(|slots| slots.chunks(REPAIRED_SLOTS_MAX)) {
-        match rebuild_slots(store, &node.config(), &store.checkpoint(), slots) {
+        let needed = node.keyspace.rename_links.with_dependencies(slots);
+        match rebuild_slots(store, &node.config(), &store.checkpoint(), &needed) {
             Ok(intact) => {
                 let values: u64 =
                     slots.iter().map(|slot| node.keyspace.repair_cold_values(*slot, &intact)).sum();

@@ -164,6 +164,21 @@ fn damaged_value_is_an_error_until_it_is_restored_from_the_log() {
 }
 
 #[test]
+fn damaged_value_is_restored_in_a_slot_that_received_a_large_rename() {
+    let server = start(&[]);
+    let mut client = server.connect();
+    let value = "x".repeat(3_000);
+    client.call(&[&["RPUSH", "a"], &[value.as_str(); 100][..]].concat());
+    client.cmd("RENAME a c");
+    client.cmd("RENAME c b");
+    set_cold(&mut client, "{b}text", &value);
+    fs::write(cold_file(&server), "").unwrap();
+
+    wait::until("the value is repaired", || client.call(&["GET", "{b}text"]).text == value.as_bytes());
+    assert!(rewrite(&server));
+}
+
+#[test]
 fn removed_values_are_erased_and_their_space_is_reused() {
     let server = start(&[]);
     let (mut client, secret) = (server.connect(), "s".repeat(3_000));
