@@ -13,7 +13,7 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::plan::{self, LayoutStep, Peer};
-use super::silence::SilentMachines;
+use super::silence::{SilentMachines, is_stranded};
 use super::{LocalNode, MachineArgs, bootstrap};
 use crate::engine::Engine;
 use crate::rebalance::plan::migrate_request;
@@ -119,6 +119,11 @@ async fn reconcile(
         forget_dead_nodes(node).await?;
     }
     let peers = seen.as_ref()?;
+    if let Some(node) = own.iter().find(|node| node.bus.read(|engine| is_stranded(engine.topology()))) {
+        tracing::info!("discarding an outdated replica, because other shards have taken over its slots");
+        node.execute(&["CLUSTER", "RESET"]).await?;
+        return Ok(ReconcileState::Busy);
+    }
     let step = plan::next(peers);
     // A takeover moves no data. It must also work during an upgrade from a version with fewer nodes, or the
     // next machine to be stopped could have a majority of the primaries.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_runtime::time::{Duration, Instant};
-use shared::limits::SHARD_COPIES;
+use shared::limits::{SHARD_COPIES, SLOTS};
 
 use crate::topology::{Health, Member, Topology};
 
@@ -49,10 +49,21 @@ impl SilentMachines {
     }
 }
 
+/// Returns true if this node is a replica whose shard was merged into the others while its machine was left
+/// out. Its primary has moved on to another shard, so the node would never be in sync again.
+pub(super) fn is_stranded(topology: &Topology) -> bool {
+    let shard = topology.me().shard;
+    let serves_another_shard = |owner: &Member| owner.shard != shard && owner.serving && owner.is_reachable();
+    topology.my_primary().is_some_and(|primary| primary.shard != shard)
+        && topology.assigned_count() == SLOTS
+        && topology.members().filter(|member| !member.slots().is_empty()).all(serves_another_shard)
+}
+
 #[cfg(test)]
 mod tests {
     use shared::node_id::NodeId;
     use shared::slot::Slot;
+    use shared::slot_set::SlotSet;
 
     use super::*;
     use crate::topology::{Address, JoinStage, MonotonicTime};
@@ -96,6 +107,34 @@ mod tests {
         assert!(!is_left_out_after(&[down, down]));
         assert!(!is_left_out_after(&[down, up, down, down]));
         assert!(!is_left_out_after(&[down, down, down, up]));
+    }
+
+    /// Returns the view of a replica of node 1. Node 2 serves all slots, and each node is in its own shard.
+    fn view_after_a_merge() -> Topology {
+        let mut topology = cluster(3, Health::Reachable);
+        topology.me_mut().primary = Some(id(1));
+        for slot in SlotSet::full().iter() {
+            topology.assign(slot, id(2));
+        }
+        topology
+    }
+
+    #[test]
+    fn replica_is_stranded_only_if_other_shards_serve_every_slot() {
+        assert!(is_stranded(&view_after_a_merge()));
+
+        let doubts: [fn(&mut Topology); 5] = [
+            |view| _ = view.unassign(Slot::for_key(b"key")),
+            |view| view.member_mut(id(2)).unwrap().serving = false,
+            |view| view.member_mut(id(2)).unwrap().health = FAILED,
+            |view| view.member_mut(id(2)).unwrap().shard = view.me().shard,
+            |view| view.member_mut(id(1)).unwrap().shard = view.me().shard,
+        ];
+        for (number, add_doubt) in doubts.iter().enumerate() {
+            let mut view = view_after_a_merge();
+            add_doubt(&mut view);
+            assert!(!is_stranded(&view), "doubt {number}");
+        }
     }
 
     #[test]
