@@ -130,6 +130,28 @@ pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
     query_nodes(config, ANSWER_MAX).await
 }
 
+/// Asks the other nodes about any slots that have no owner in `nodes`. If a primary has forgotten its
+/// election in a restore, only the nodes that witnessed the election still list it as the owner.
+pub async fn add_missing_owners(config: &ClientConfig, nodes: &mut [NodeStatus]) {
+    let mut unowned = nodes.iter().fold(SlotSet::full(), |unowned, node| unowned.difference(&node.slots));
+    if unowned.is_empty() {
+        return;
+    }
+
+    let running = nodes.iter().filter(|node| node.info.is_some());
+    let views = join_all(running.map(|node| nodes_from_seed(config, &node.address))).await;
+    for owner in views.into_iter().flatten().flatten().filter(NodeStatus::has_slots) {
+        if owner.slots.difference(&unowned).is_empty()
+            && let Some(node) = nodes.iter_mut().find(|node| node.id == owner.id && node.info.is_some())
+            && !node.has_slots()
+        {
+            unowned = unowned.difference(&owner.slots);
+            node.slots = owner.slots;
+            node.primary = None;
+        }
+    }
+}
+
 /// Returns true if a majority of the primaries cannot reach the owner of a slot. The owner then cannot renew
 /// its lease, so the slot's keys cannot change until it returns or is replaced.
 pub async fn is_slot_down(client: &Client, slot: Slot) -> bool {

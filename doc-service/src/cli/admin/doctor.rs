@@ -118,7 +118,7 @@ fn check_disk(data: &Path) -> Finding {
     };
     let fact = format!("{:.1} of {:.1} GB free", free as f64 / 1e9, all as f64 / 1e9);
     if free < DISK_FREE_MIN {
-        Fault(fact, "Free up space. Edits cannot be saved when the disk is full.")
+        Fault(fact, "Keep at least 1.1 GB free. Edits cannot be saved when the disk is full.")
     } else {
         Good(fact)
     }
@@ -188,6 +188,10 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
     };
     let to_do = "Start the service with --backups, or run `rustidocs-server backup` every day.";
     let backup = match report.last_backup.map(|at| now_ms().saturating_sub(at.as_millis()) / DAY_MS) {
+        None if !report.problems.is_empty() => Advice(
+            "no backup recorded, or the record is unavailable".into(),
+            "Check again once the cluster's problems are fixed.",
+        ),
         None => Advice("no backup recorded".into(), to_do),
         Some(0) => Good("the last backup is less than a day old".into()),
         Some(days) if days < BACKUP_DAYS_MAX => {

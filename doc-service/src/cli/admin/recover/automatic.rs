@@ -28,7 +28,8 @@ pub async fn recover_automatically(config: &ClientConfig, is_own: impl Fn(&str) 
         }
 
         let asked_at = Instant::now();
-        let nodes = cluster_status::nodes(config).await.unwrap_or_default();
+        let mut nodes = cluster_status::nodes(config).await.unwrap_or_default();
+        cluster_status::add_missing_owners(config, &mut nodes).await;
         let plan = Plan::new(&nodes);
         let successors = plan.takeovers().filter(|_| plan.is_safe()).map(|shard| shard.successor.id.clone());
         let successors: Vec<String> = successors.collect();

@@ -50,7 +50,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let config = machine.client();
-    let nodes = running_nodes(&config).await?;
+    let mut nodes = running_nodes(&config).await?;
+    cluster_status::add_missing_owners(&config, &mut nodes).await;
     let store = open_store(data, &machine).await?;
     let plan = Plan::new(&nodes);
     let removed = store.list(REMOVED_NODES).await?;

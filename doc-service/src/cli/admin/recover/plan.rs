@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rustidocs_document::api::Timestamp;
-use shared::limits::{MACHINE_NODES, SHARD_COPIES, SLOTS};
+use shared::limits::{MACHINE_NODES, MACHINES_FOR_FAILOVER, SHARD_COPIES, SLOTS};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
@@ -50,7 +50,12 @@ impl<'n> Plan<'n> {
     /// Returns the machines that are unreachable, have lost their disk, or were restored from a copy.
     pub(super) fn lost_machines(&self) -> BTreeSet<&'n str> {
         let restored = self.nodes.iter().filter(|node| node.is_restored());
-        self.dead.iter().copied().chain(restored).map(|node| &*node.machine).collect()
+        let mut lost: Vec<&NodeStatus> = self.dead.iter().copied().chain(restored).collect();
+        if lost.is_empty() && !self.is_safe() {
+            // A primary that has not recognized its restore steps down when it finds that a replica is ahead.
+            lost.extend(self.owners().filter(|owner| !self.can_vote(owner)));
+        }
+        lost.into_iter().map(|node| &*node.machine).collect()
     }
 
     /// Returns the slots whose primary may lack saved edits after the recovery.
@@ -126,12 +131,20 @@ impl<'n> Plan<'n> {
         self.nodes.iter().filter(|node| node.has_slots())
     }
 
+    fn can_vote(&self, owner: &NodeStatus) -> bool {
+        // Too few primaries cannot hold an election, so one that has stepped down would never serve again.
+        let is_stuck = self.owners().count() < MACHINES_FOR_FAILOVER && has_stepped_down(owner);
+        self.is_still_primary(owner) && !is_stuck
+    }
+
     /// Returns true if the owner of some slots is running with its own data, and is still their primary.
     /// Machines disagree on the owner if it has forgotten its election, but they agree on this result.
-    fn can_vote(&self, owner: &NodeStatus) -> bool {
+    fn is_still_primary(&self, owner: &NodeStatus) -> bool {
         let term = |node: &NodeStatus| node.in_sync_set().map(|(term, _)| term);
         let mut copies = self.nodes.iter().filter(|node| node.field("shard_id") == owner.field("shard_id"));
-        let is_replaced = term(owner).is_some() && copies.any(|copy| term(copy) > term(owner));
+        // A new primary may have no set yet. A former one has none once it learns of a set without itself.
+        let is_comparable = term(owner).is_some() || has_stepped_down(owner);
+        let is_replaced = is_comparable && copies.any(|copy| term(copy) > term(owner));
         owner.info.is_some() && !owner.is_restored() && owner.field("role") != Some("slave") && !is_replaced
     }
 
@@ -201,6 +214,11 @@ impl<'n> ShardPlan<'n> {
     fn describe(&self) -> String {
         let ShardPlan { owner, successor, has_all_saved_edits } = self;
         let outcome = match successor.number("in_sync_at_ms").map(Timestamp::from_millis) {
+            _ if *has_all_saved_edits && successor.is_restored() => {
+                "It was restored from a copy, and no machine has more recent data. Any edits made after that \
+                 copy was taken are lost."
+                    .to_owned()
+            }
             _ if *has_all_saved_edits => "It has all saved edits.".to_owned(),
             Some(time) => format!(
                 "It was last known to be in sync at {time}. Later edits may be lost, and so may new documents."
@@ -237,6 +255,10 @@ fn last_in_sync_set(node: &NodeStatus) -> Option<(u64, u64)> {
 
 fn is_complete(node: &NodeStatus) -> bool {
     node.field("loading") != Some("1")
+}
+
+fn has_stepped_down(owner: &NodeStatus) -> bool {
+    is_complete(owner) && !is_serving_primary(owner)
 }
 
 /// Returns true if the node is a primary that has not stepped down.

@@ -100,10 +100,11 @@ fn restored_copy_does_not_win_against_intact_ones() {
 
 #[test]
 fn owner_that_is_no_longer_the_primary_has_no_vote() {
-    for fields in ["role:slave", "role:master\nin_sync_set:1.9"] {
+    for fields in ["role:slave", "role:master\nin_sync_set:1.9", "role:master"] {
         let mut nodes = shard([Some("in_sync_set:2.1"), Some("")]);
         nodes[0].info = Some(format!("shard_id:a\nmin_copies:2\n{fields}"));
         assert_eq!(successor(&nodes), ("b", true));
+        assert!(!Plan::new(&nodes).is_still_primary(&nodes[0]), "{fields}");
         assert!(Plan::new(&nodes).is_safe(), "{fields}");
     }
 }
@@ -116,6 +117,7 @@ fn cluster_that_was_copied_as_a_whole_recovers_once_all_machines_run() {
     restore_primary(&mut nodes, &restored(8));
     assert_eq!(successor(&nodes), ("b", true));
     assert!(Plan::new(&nodes).is_safe());
+    assert!(Plan::new(&nodes).describe()[0].contains("edits made after that copy was taken are lost"));
 
     nodes[2].info = None;
     nodes[2].is_failed = true;
@@ -132,4 +134,17 @@ fn unreachable_machine_needs_confirmation_until_it_runs_with_a_new_disk() {
         nodes.push(NodeStatus { is_failed: false, info: Some(String::new()), ..new });
     }
     assert!(Plan::new(&nodes).is_safe());
+}
+
+#[test]
+fn only_primary_can_be_replaced_after_it_has_stepped_down() {
+    let mut nodes = shard([None, None]);
+    nodes.truncate(2);
+    for (node, offset) in nodes.iter_mut().zip([5, 8]) {
+        node.info = Some(format!("shard_id:a\nmin_copies:1\nin_sync_set:1.1\nmaster_repl_offset:{offset}"));
+    }
+    let plan = Plan::new(&nodes);
+    assert_eq!(plan.check_is_needed(), Ok(()));
+    assert_eq!(plan.lost_machines(), BTreeSet::from(["a"]));
+    assert_eq!(successor(&nodes), ("b", false));
 }
