@@ -5,7 +5,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 1 | everything that builds without a format level wrote |
-//! | 2 | the `format`, `inSyncAt` and `restored` lines of `nodes.conf`, and the identity of that file |
+//! | 2 | `format`, `inSyncAt`, `restored` and a file identity in `nodes.conf`; restored logs in heartbeats |
 
 /// The level of data that does not state its level, and of builds that do not report theirs.
 pub const FORMAT_MIN: u32 = 1;

@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::engine::{
-    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LogCondition, TransferQuery,
+    Vote, VoteRequest,
 };
 use crate::topology::{Address, CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms, TransferId};
 use persistence::StoreId;
@@ -53,14 +54,16 @@ fn heartbeats() -> impl Strategy<Value = Heartbeat> {
     let epochs = (epochs(), epochs());
     let rumors = prop::collection::vec(gossip_entries(), 0..10);
     let hostnames = "[a-zA-Z0-9.-]{0,255}".prop_map(|name| name.parse().unwrap());
-    let says = (addresses(), any::<u64>().prop_map(RunId), any::<bool>(), hostnames, any::<bool>());
+    let logs =
+        prop::sample::select(vec![LogCondition::Disabled, LogCondition::Enabled, LogCondition::Restored]);
+    let says = (addresses(), any::<u64>().prop_map(RunId), any::<bool>(), hostnames, logs);
     (epochs, roles, elections, lease, says, slot_sets(), rumors).prop_map(
         |(
             (current_epoch, config_epoch),
             role,
             (candidate_epoch, terms),
             (stamp, lease_ms, overruled, priority),
-            (address, run, up, hostname, keeps_log),
+            (address, run, up, hostname, log),
             slots,
             rumors,
         )| {
@@ -80,7 +83,7 @@ fn heartbeats() -> impl Strategy<Value = Heartbeat> {
                 priority,
                 address,
                 hostname,
-                keeps_log,
+                log,
                 run,
                 up,
                 slots,
@@ -268,7 +271,7 @@ fn rejects_invalid_values_despite_valid_crc() {
         priority: 100,
         address: Address { ip: None, port: 1, tls_port: 0, bus_port: 2 },
         hostname: Default::default(),
-        keeps_log: true,
+        log: LogCondition::Enabled,
         run: RunId(0),
         up: true,
         slots: SlotSet::new(),

@@ -12,7 +12,8 @@ use shared::slot_set::SlotSet;
 
 use super::packet::PacketError;
 use crate::engine::{
-    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LogCondition, TransferQuery,
+    Vote, VoteRequest,
 };
 use crate::topology::{Address, CopyId, Hostname, InSyncSet, RunId, Shard, ShardId, TransferId};
 
@@ -62,7 +63,7 @@ macro_rules! structs {
 structs! {
     Heartbeat {
         current_epoch, config_epoch, primary, shard, term, candidate_epoch, serving, offset, stamp, lease_ms,
-        overruled, terms, priority, address, hostname, keeps_log, run, up, slots, rumors
+        overruled, terms, priority, address, hostname, log, run, up, slots, rumors
     }
     GossipEntry { node, address, health }
     Claim { node, config_epoch, shard, term, slots }
@@ -109,6 +110,12 @@ conversions! {
     bool: |flag| u8::from(*flag), |byte| match byte {
         0_u8 | 1 => Ok(byte == 1),
         _ => Err(PacketError::Value("a boolean that is neither 0 nor 1")),
+    };
+    LogCondition: |condition| *condition as u8, |byte| match byte {
+        0_u8 => Ok(LogCondition::Disabled),
+        1 => Ok(LogCondition::Enabled),
+        2 => Ok(LogCondition::Restored),
+        _ => Err(PacketError::Value("an unknown log condition")),
     };
     GossipedHealth: |health| *health as u8, |byte| match byte {
         0_u8 => Ok(GossipedHealth::Reachable),

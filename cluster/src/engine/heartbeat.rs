@@ -41,7 +41,7 @@ impl Engine {
             // Only send an announced IP. Otherwise the peer should use the IP it observes.
             address: Address { ip: self.settings.announce_ip, ..known },
             hostname: me.hostname.clone(),
-            keeps_log: self.is_log_enabled(),
+            log: self.log_condition(),
             run: self.run,
             up: self.is_up(),
             slots: self.topology.claimed_by(me),

@@ -159,8 +159,8 @@ pub struct Heartbeat {
     pub address: Address,
     /// A hostname that can be advertised to clients instead of the IP address.
     pub hostname: Hostname,
-    /// True if the sender has its log enabled. A node without a log cannot have replicas.
-    pub keeps_log: bool,
+    /// The condition of the sender's log.
+    pub log: LogCondition,
     /// The sender's run ID. Used to detect a second process running on a copy of the node's data directory.
     pub run: RunId,
     /// True if the sender's cluster state is `ok`.
@@ -169,6 +169,17 @@ pub struct Heartbeat {
     pub slots: SlotSet,
     /// Gossip entries about other nodes.
     pub rumors: Vec<GossipEntry>,
+}
+
+/// The condition of a node's log, as far as it concerns other nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogCondition {
+    /// The node has no log, so it cannot have replicas.
+    Disabled,
+    /// The node has a log.
+    Enabled,
+    /// The node was restored from a copy, so it does not vote. Sent only from format level 2 on.
+    Restored,
 }
 
 /// A gossip entry: one node's report about another node.

@@ -46,6 +46,6 @@ pub use self::effect::Effect;
 pub use self::engine::{Engine, EngineSettings};
 pub use self::event::{EngineEvent, LinkId};
 pub use self::message::{
-    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, Message, TransferQuery, Vote,
-    VoteRequest,
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LogCondition, Message,
+    TransferQuery, Vote, VoteRequest,
 };

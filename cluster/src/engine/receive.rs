@@ -9,7 +9,7 @@ use shared::node_id::NodeId;
 use super::effect::Effect;
 use super::engine::Engine;
 use super::event::LinkId;
-use super::message::{Heartbeat, Message};
+use super::message::{Heartbeat, LogCondition, Message};
 use crate::topology::{Address, JoinStage, Member, MonotonicTime};
 
 /// The source of a message.
@@ -156,6 +156,7 @@ impl Engine {
         self.update_epochs(packet.sender, heartbeat);
         if let Some(member) = self.topology.member_mut(packet.sender) {
             member.contact.run = Some(heartbeat.run);
+            member.contact.is_restored = heartbeat.log == LogCondition::Restored;
         }
         if matches!(packet.link, LinkId::In(_)) {
             // A message on our outgoing link came from the known address. On any other link, the address may
@@ -183,7 +184,7 @@ impl Engine {
         (member.offset, member.priority) = (heartbeat.offset, heartbeat.priority);
         member.term = if heartbeat.primary.is_none() { heartbeat.term } else { Epoch::default() };
         member.serving = heartbeat.serving;
-        member.keeps_log = heartbeat.keeps_log;
+        member.keeps_log = heartbeat.log != LogCondition::Disabled;
         member.idle_since = if heartbeat.serving { None } else { member.idle_since.or(Some(now)) };
         if member.shard != heartbeat.shard || member.hostname != heartbeat.hostname {
             member.shard = heartbeat.shard;

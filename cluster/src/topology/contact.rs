@@ -25,6 +25,8 @@ pub struct Contact {
     pub announced_shutdown: Option<MonotonicTime>,
     /// True if the peer is a primary whose last heartbeat described a role from before its election.
     pub has_stale_role: bool,
+    /// True if the peer's last heartbeat reported that it was restored from a copy, and does not vote.
+    pub is_restored: bool,
     /// Set from the end of a handshake until the peer is known to have completed its side too.
     pub unconfirmed: Option<UnconfirmedHandshake>,
     /// The link this node sends pings on.

@@ -160,7 +160,7 @@ impl Engine {
 
     fn start_or_end_candidacy(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let is_vacant = self.member_to_replace(now).is_some();
-        if !is_vacant || !self.is_electable() {
+        if !is_vacant || !self.is_electable() || self.needs_vote_of_restored_primary() {
             self.failover.candidate_at = None;
             self.failover.candidacy = None;
             if is_vacant {

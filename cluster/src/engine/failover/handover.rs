@@ -220,6 +220,7 @@ impl Engine {
     pub(super) fn is_majority_reachable(&self) -> bool {
         let reachable = |voter: &NodeId| self.topology.member(*voter).is_some_and(Member::is_connected);
         self.voters().into_iter().filter(reachable).count() >= self.topology.majority()
+            && !self.needs_vote_of_restored_primary()
     }
 
     fn is_replica_caught_up(&self, node: NodeId) -> bool {

@@ -7,8 +7,8 @@
 use shared::format::FORMAT_FRESHNESS;
 use shared::limits::SAVED_COPIES_MIN;
 
-use crate::engine::Engine;
-use crate::topology::InSyncSet;
+use crate::engine::{Engine, LogCondition};
+use crate::topology::{InSyncSet, Member};
 
 /// Interval for persisting [`crate::topology::Topology::in_sync_at_ms`], in milliseconds.
 const IN_SYNC_RECORD_MS: u64 = 60_000;
@@ -28,6 +28,27 @@ impl Engine {
     pub fn in_sync_set_before_restore(&self) -> Option<&InSyncSet> {
         let lists_me = |set: &&InSyncSet| set.copies.iter().any(|copy| copy.node == self.topology.my_id());
         self.latest_in_sync_set().filter(|_| self.topology.is_restored).filter(lists_me)
+    }
+
+    /// The condition that this node reports in its heartbeats.
+    pub(crate) fn log_condition(&self) -> LogCondition {
+        if !self.is_log_enabled() {
+            LogCondition::Disabled
+        } else if self.topology.is_restored && self.topology.format >= FORMAT_FRESHNESS {
+            LogCondition::Restored
+        } else {
+            LogCondition::Enabled
+        }
+    }
+
+    /// True if this shard cannot elect anyone until a restored primary has been replaced. Its candidates must
+    /// wait, because the votes that they collect would block the election of that replacement (rule 11).
+    pub(super) fn needs_vote_of_restored_primary(&self) -> bool {
+        let shard = self.my_shard();
+        let abstains = |peer: &&Member| peer.contact.is_restored && peer.shard != shard && peer.is_voter();
+        let abstentions = self.topology.peers().filter(abstains).count();
+        // This shard's own primary has no vote either.
+        abstentions > 0 && self.topology.voter_count() < self.topology.majority() + abstentions + 1
     }
 
     /// Records that this node is in sync, if it is.

@@ -27,9 +27,12 @@ impl Engine {
         if shard != me.shard || me.primary == Some(sender) {
             return;
         }
+        // While this node was down, its primary may have moved to another shard and been elected there.
+        let term_here =
+            |primary: &Member| if primary.shard == shard { primary.term } else { Epoch::default() };
         let known = match me.primary {
             None => Some(me.term),
-            Some(primary) => self.topology.member(primary).map(|primary| primary.term),
+            Some(primary) => self.topology.member(primary).map(term_here),
         };
         if known.is_none_or(|known| term > known) {
             tracing::warn!(

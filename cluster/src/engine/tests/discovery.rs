@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::network::Network;
-use crate::engine::{EngineEvent, GossipEntry, GossipedHealth, Heartbeat, LinkId, Message};
+use crate::engine::{EngineEvent, GossipEntry, GossipedHealth, Heartbeat, LinkId, LogCondition, Message};
 use crate::topology::{Address, OutboundLink, RunId, ShardId};
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -31,7 +31,7 @@ fn heartbeat(rumors: Vec<GossipEntry>) -> Heartbeat {
         priority: 100,
         address: Address { ip: None, port: 7000, tls_port: 0, bus_port: 17000 },
         hostname: Default::default(),
-        keeps_log: true,
+        log: LogCondition::Enabled,
         run: RunId(9),
         up: true,
         slots: SlotSet::new(),

@@ -14,8 +14,8 @@ use shared::slot_set::SlotSet;
 
 use super::network::Network;
 use crate::engine::{
-    Claim, ClaimRequest, EngineEvent, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LinkId, Message,
-    TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, EngineEvent, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LinkId,
+    LogCondition, Message, TransferQuery, Vote, VoteRequest,
 };
 use crate::topology::describe::WallClock;
 use crate::topology::{
@@ -72,7 +72,7 @@ impl MessageForger {
             priority: 100,
             address: self.address(),
             hostname: Default::default(),
-            keeps_log: true,
+            log: LogCondition::Enabled,
             run: RunId(self.rng.below(3)),
             up: true,
             slots: self.slots(),

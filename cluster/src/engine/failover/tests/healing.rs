@@ -1,5 +1,8 @@
 //! Recovery from partial failures: unstable replicas, restored directories and cut links.
 
+use shared::epoch::Epoch;
+use shared::format::FORMAT_FRESHNESS;
+
 use super::shards::Shards;
 use crate::engine::failover::ConnectedReplica;
 use crate::engine::failover::handover::FailoverMode;
@@ -161,7 +164,10 @@ fn replica_joins_the_new_shard_of_a_primary_that_was_reset() {
     // Node 4 still knows the old shard when it becomes a replica.
     let primary = network.id(3);
     network.execute(3, |engine, now, rng| engine.reset(None, now, rng));
-    network.execute(4, |engine, now, rng| engine.replicate(primary, true, now, rng)).unwrap();
+    network.execute(4, |engine, now, rng| {
+        engine.topology.member_mut(primary).unwrap().keeps_log = true;
+        engine.replicate(primary, true, now, rng).unwrap();
+    });
     network.meet(3, 0);
     network.run(4 * TIMEOUT_MS);
 
@@ -180,4 +186,42 @@ fn in_sync_replica_stays_in_its_shard_when_the_primary_is_reset() {
     shards.network.meet(3, 0);
     shards.network.run(4 * TIMEOUT_MS);
     assert_eq!(shards.shard(0), shard);
+}
+
+#[test]
+fn replica_ignores_the_term_that_its_former_primary_has_in_another_shard() {
+    let mut shards = Shards::new(2, 1);
+    let shard = shards.shard(0);
+    let other_shard = shards.shard(1);
+    let replicas: Vec<usize> = (1..shards.nodes()).filter(|node| shards.shard(*node) == shard).collect();
+    let former = shards.network.id(0);
+    let successor = shards.network.id(replicas[0]);
+
+    let followed = shards.network.execute(replicas[1], |engine, _, _| {
+        let former = engine.topology.member_mut(former).unwrap();
+        former.shard = other_shard;
+        former.term = Epoch(200);
+        engine.handle_new_primary(successor, shard, Epoch(100));
+        engine.topology().me().primary
+    });
+    assert_eq!(followed, Some(successor));
+}
+
+#[test]
+fn restored_primary_is_replaced_before_other_shards_hold_their_elections() {
+    for restored in 0..3 {
+        let mut shards = Shards::new(2, 1);
+        shards.write_until_saved(restored, 5);
+        shards.network.saved[restored].is_restored = true;
+        shards.network.saved[restored].format = FORMAT_FRESHNESS;
+        shards.wipe(restored);
+        for primary in (0..3).filter(|primary| *primary != restored) {
+            shards.network.execute(primary, |engine, now, _| engine.resign(now));
+        }
+
+        let is_replaced =
+            |shards: &Shards| shards.primary(shards.shard(restored)).is_some_and(|node| node != restored);
+        assert!(shards.run_until(2 * TIMEOUT_MS, is_replaced), "{}", shards.dump_state());
+        assert!(shards.run_until(20 * TIMEOUT_MS, Shards::all_in_sync), "{}", shards.dump_state());
+    }
 }
