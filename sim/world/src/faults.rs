@@ -136,6 +136,7 @@ impl Faults {
                 }
             }
             SimFault::LoseDisk(node) => {
+                self.world.writers.borrow_mut().on_disk_lost(&machine(*node).name);
                 if !self.cut_power(sim, &[*node]) {
                     return;
                 }
@@ -153,6 +154,7 @@ impl Faults {
             SimFault::Restore(node) | SimFault::RollBack(node) => {
                 if matches!(planned.fault, SimFault::Restore(_)) {
                     machine(*node).host.mark_files_copied();
+                    self.world.writers.borrow_mut().on_disk_lost(&machine(*node).name);
                 }
                 self.world.count("restored");
                 machine(*node).backup.borrow_mut().must_restore = true;

@@ -10,11 +10,16 @@ use std::time::Duration;
 use bytes::BufMut;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
+use tokio::time::{Sleep, sleep};
 
 pub use turmoil::ToSocketAddrs;
 
 /// Maximum bytes per read.
 const READ_BYTES: usize = 16 * 1024;
+
+/// Time after which a connection that accepts no data fails. turmoil never retransmits, so a sender with a
+/// full window would otherwise never learn that its peer closed the connection during a partition.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A TCP connection.
 #[derive(Debug)]
@@ -22,12 +27,14 @@ pub struct TcpStream {
     stream: Mutex<turmoil::net::TcpStream>,
     local: SocketAddr,
     peer: SocketAddr,
+    /// The [`STALL_TIMEOUT`], while a write is waiting.
+    stall: Mutex<Option<Pin<Box<Sleep>>>>,
 }
 
 impl TcpStream {
     fn from_turmoil(stream: turmoil::net::TcpStream) -> io::Result<TcpStream> {
         let (local, peer) = (stream.local_addr()?, stream.peer_addr()?);
-        Ok(TcpStream { stream: Mutex::new(stream), local, peer })
+        Ok(TcpStream { stream: Mutex::new(stream), local, peer, stall: Mutex::default() })
     }
 
     /// Connects to an address.
@@ -109,14 +116,14 @@ impl TcpStream {
     ///
     /// Fails with `WouldBlock` if the socket is not writable. Any other error means the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
-        self.stream.lock().try_write(bytes)
+        self.stream.lock().try_write(bytes).inspect(|_| *self.stall.lock() = None)
     }
 
     /// Waits until the connection is ready for any of the requested operations.
     ///
     /// # Errors
     ///
-    /// Never fails in the simulation.
+    /// Fails if the connection has not been writable for a long time.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         poll_fn(|cx| {
             let (mut stream, mut ready) = (self.stream.lock(), Ready::EMPTY);
@@ -124,12 +131,27 @@ impl TcpStream {
             if interest.is_readable() && stream.poll_peek(cx, &mut ReadBuf::new(&mut byte)).is_ready() {
                 ready |= Ready::READABLE;
             }
-            if interest.is_writable() && pin!(stream.writable()).poll(cx).is_ready() {
-                ready |= Ready::WRITABLE;
+            if interest.is_writable() {
+                let is_writable = pin!(stream.writable()).poll(cx).is_ready();
+                self.check_stall(cx, is_writable)?;
+                if is_writable {
+                    ready |= Ready::WRITABLE;
+                }
             }
             if ready.is_empty() { Poll::Pending } else { Poll::Ready(Ok(ready)) }
         })
         .await
+    }
+
+    /// Fails once the connection has not been writable for [`STALL_TIMEOUT`].
+    fn check_stall(&self, cx: &mut Context<'_>, is_writable: bool) -> io::Result<()> {
+        let mut stall = self.stall.lock();
+        if is_writable {
+            *stall = None;
+        } else if stall.get_or_insert_with(|| Box::pin(sleep(STALL_TIMEOUT))).as_mut().poll(cx).is_ready() {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        Ok(())
     }
 
     fn read(&self, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
@@ -149,7 +171,9 @@ impl AsyncRead for TcpStream {
 
 impl AsyncWrite for TcpStream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut *self.stream.lock()).poll_write(cx, bytes)
+        let written = Pin::new(&mut *self.stream.lock()).poll_write(cx, bytes);
+        self.check_stall(cx, written.is_ready())?;
+        written
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster::engine::Engine;
+use cluster::topology::ShardId;
 use shared::slot_set::SlotSet;
 
 use crate::trace;
@@ -13,9 +14,11 @@ use crate::world::World;
 /// The observed primary for each shard and term.
 #[derive(Debug, Default)]
 pub(crate) struct Writers {
-    seen: BTreeMap<(String, u64), String>,
+    seen: BTreeMap<(ShardId, u64), String>,
     /// For each shard, the highest term in which a node may have served requests under a lease.
-    highest: BTreeMap<String, u64>,
+    highest: BTreeMap<ShardId, u64>,
+    /// The highest term of each shard that each node has recorded.
+    recorded: BTreeMap<String, BTreeMap<ShardId, u64>>,
     /// The slots that each node was serving under a lease when it was last checked, and the time of that
     /// check.
     served: BTreeMap<String, (Duration, SlotSet)>,
@@ -25,17 +28,24 @@ impl Writers {
     /// Checks a node.
     pub(crate) fn observe(&mut self, world: &World, node: &str, engine: &Engine, leased: bool) {
         self.check_slots(world, node, if leased { served_slots(engine) } else { SlotSet::new() });
-        let Some((_, term)) = engine.active_primary() else { return };
         let me = engine.topology().me();
+        let terms = engine.topology().shards().map(|(id, shard)| (id, shard.min_term()));
+        let recorded = self.recorded.entry(node.to_owned()).or_default();
+        for (shard, term) in terms.chain([(me.shard, me.term)]) {
+            let highest = recorded.entry(shard).or_default();
+            *highest = term.0.max(*highest);
+        }
+
+        let Some((_, term)) = engine.active_primary() else { return };
         if me.slots().is_empty() {
             return;
         }
-        let key = (me.shard.to_string(), term.0);
+        let key = (me.shard, term.0);
         if !self.seen.contains_key(&key) {
             world.count(if term.0 == 0 { "first primaries" } else { "elected" });
         }
         if leased {
-            let highest = self.highest.entry(key.0.clone()).or_default();
+            let highest = self.highest.entry(key.0).or_default();
             if key.1 < *highest {
                 let (shard, term) = &key;
                 world.report_failure(format!(
@@ -45,12 +55,26 @@ impl Writers {
             }
             *highest = key.1.max(*highest);
         }
-        let seen = self.seen.entry(key.clone()).or_insert_with(|| node.to_owned());
+        let seen = self.seen.entry(key).or_insert_with(|| node.to_owned());
         if seen != node {
             world.report_failure(format!(
                 "{seen} and {node} are both primaries for shard {} in term {}",
                 key.0, key.1
             ));
+        }
+    }
+
+    /// Forgets the terms that no other node has recorded. A server that holds a majority of the votes can
+    /// hold an election by itself. Nothing is saved in that term until a replica on another server follows.
+    pub(crate) fn on_disk_lost(&mut self, node: &str) {
+        self.recorded.remove(node);
+        let recorded = &self.recorded;
+        let remembered = |shard: &ShardId| {
+            recorded.values().filter_map(|terms| terms.get(shard).copied()).max().unwrap_or_default()
+        };
+        self.seen.retain(|(shard, term), _| *term <= remembered(shard));
+        for (shard, highest) in &mut self.highest {
+            *highest = remembered(shard).min(*highest);
         }
     }
 
