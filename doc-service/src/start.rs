@@ -132,6 +132,7 @@ pub async fn run_until(
         biased;
         signal = &mut stop => return stopped_early(signal),
         never = &mut recovering => match never {},
+        never = Box::pin(track_generation(node.as_ref(), store.as_ref())) => match never {},
         client = connect(&settings, node.as_ref()) => client?,
     };
     let store = store.map(|store| store.with_copies_in(&client));
@@ -169,6 +170,7 @@ pub async fn run_until(
     let replicas = Arc::new(Replicas::new(service.clone()));
     let router = http::router(replicas.clone());
     let backups = settings.backups.clone().map(|settings| backup::Schedule::new(service.clone(), settings));
+    let store = service.history.as_ref().map(|history| &history.store);
     let removed = or_pending(machine.map(|it| Box::pin(admin::wait_until_removed(it, &service.client))));
     tokio::select! {
         biased;
@@ -180,6 +182,7 @@ pub async fn run_until(
         never = Box::pin(watch_index(&service, machine)) => match never {},
         error = Box::pin(register(&service, machine, address.port())) => return Err(error.into()),
         never = &mut recovering => match never {},
+        never = Box::pin(track_generation(node.as_ref(), store)) => match never {},
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
@@ -314,6 +317,13 @@ async fn run_backups(
         biased;
         never = schedule.run() => never,
         never = report_store(service, machine, ServiceStore::Backups, || schedule.is_failing()) => never,
+    }
+}
+
+async fn track_generation(node: Option<&LocalNode>, store: Option<&Store>) -> Infallible {
+    match node.zip(store) {
+        Some((node, store)) => node.track_generation(store).await,
+        None => std::future::pending().await,
     }
 }
 

@@ -1,9 +1,10 @@
-//! Recognizes a node directory that was restored from a backup, or moved to another disk.
+//! Recognizes a node directory that was restored from a backup or a snapshot, or moved to another disk.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs;
+use shared::limits::ROLLED_BACK_FILE;
 
 use super::bus::StartError;
 use crate::config::Config;
@@ -11,16 +12,21 @@ use crate::log::damage::log_dir;
 use crate::topology::Topology;
 use crate::topology::nodes_conf::file::{self, Origin};
 
-/// The log files that a backup tool has put in place. `rsync` replaces only the files that have changed,
-/// which need not include `nodes.conf`.
-pub(super) struct CopiedFiles(Vec<PathBuf>);
+/// The files that reveal a restore even if `nodes.conf` is the original.
+pub(super) struct CopiedFiles {
+    /// The log files that a backup tool has put in place. `rsync` replaces only the files that have changed.
+    logs: Vec<PathBuf>,
+    /// The [`ROLLED_BACK_FILE`], if it exists. A snapshot leaves no trace in the other files.
+    marker: Option<PathBuf>,
+}
 
 impl CopiedFiles {
     /// Finds the copied files. A file that cannot be read is reported when the log is opened.
     pub(super) fn find(config: &Config) -> CopiedFiles {
-        let mut files = Vec::new();
-        let _unreadable = collect(&log_dir(config), &mut files);
-        CopiedFiles(files)
+        let mut logs = Vec::new();
+        let _unreadable = collect(&log_dir(config), &mut logs);
+        let marker = Some(config.dir.join(ROLLED_BACK_FILE)).filter(|path| fs::metadata(path).is_ok());
+        CopiedFiles { logs, marker }
     }
 
     /// Takes the node out of all in-sync sets if its log or its `nodes.conf` is a copy. If the node crashes
@@ -31,9 +37,11 @@ impl CopiedFiles {
         nodes_conf: &Path,
         config: &Config,
     ) -> Result<(), StartError> {
+        // A node that is alone in its shard has the only copy, however old that is.
+        let has_other_copies = topology.peers().any(|peer| peer.shard == topology.me().shard);
         let is_copy = match file::origin(nodes_conf)? {
-            Origin::Unrecorded => false,
-            Origin::Original => !self.0.is_empty(),
+            Origin::Unrecorded => self.marker.is_some() && has_other_copies,
+            Origin::Original => self.marker.is_some() || !self.logs.is_empty(),
             Origin::Copy => true,
         };
         if is_copy {
@@ -48,7 +56,12 @@ impl CopiedFiles {
 
     /// Keeps the same files from being found at the next start. Call this after writing `nodes.conf`.
     pub(super) fn adopt(self) {
-        for path in self.0 {
+        if let Some(path) = self.marker
+            && let Err(error) = fs::remove_file(&path)
+        {
+            tracing::warn!(path = %path.display(), %error, "cannot remove the file");
+        }
+        for path in self.logs {
             if let Err(error) = fs::adopt_copy(&path) {
                 tracing::warn!(path = %path.display(), %error, "cannot update the file's modification time");
             }

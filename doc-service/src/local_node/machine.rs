@@ -258,6 +258,11 @@ impl LocalMachine {
         files.iter().try_for_each(|(name, text)| replace(&self.file(name), text))
     }
 
+    /// Returns a name that is unique among all clusters that use the object store.
+    pub(super) fn id(&self) -> String {
+        format!("{}-{}", self.invitation.fingerprint(), self.name)
+    }
+
     /// Returns a path in the machine directory.
     pub(super) fn file(&self, name: &str) -> PathBuf {
         self.data.join(MACHINE_FOLDER).join(name)

@@ -9,15 +9,17 @@
 //!
 //! - [`port`]: chooses and remembers the port. [`settings`]: `DIR/node.conf`, with the password.
 //! - [`data_dir`]: directory permissions and disk space.
-//! - [`machine`]: multi-machine setup.
+//! - [`machine`]: multi-machine setup. [`generation`]: recognizes a rollback to a snapshot.
 //! - [`supervisor`]: starts the process, and restarts it when it exits.
 
 mod data_dir;
+mod generation;
 pub mod machine;
 mod port;
 mod settings;
 mod supervisor;
 
+use std::convert::Infallible;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -29,6 +31,7 @@ use shared::limits::MACHINE_NODES;
 use crate::config::MachineSettings;
 use crate::runtime::log::LogFormat;
 use crate::store::history::store::Store;
+use generation::Generation;
 use machine::LocalMachine;
 use settings::NodeSettings;
 use supervisor::Supervisor;
@@ -74,6 +77,8 @@ pub struct LocalNode {
     pub(crate) access: ClientConfig,
     /// Set if this machine is part of a multi-machine cluster.
     pub(crate) machine: Option<LocalMachine>,
+    /// Set together with `machine`.
+    generation: Option<Generation>,
     supervisor: Supervisor,
 }
 
@@ -103,6 +108,10 @@ impl LocalNode {
             Some(store) => Some(LocalMachine::prepare(data, flags, port, store).await?),
             None => None,
         };
+        let generation = match machine.as_ref().zip(store) {
+            Some((machine, store)) => Some(Generation::start(&folder, &machine.id(), store).await?),
+            None => None,
+        };
         let mut arguments: Vec<OsString> = match &machine {
             None => vec!["local".into(), settings.file.clone().into(), "--nodes".into(), "1".into()],
             Some(machine) => {
@@ -120,7 +129,7 @@ impl LocalNode {
         let host = machine.as_ref().map_or("127.0.0.1", |machine| &machine.name);
         tracing::info!("Redis clients can connect to {host}:{port}");
         let access = machine.as_ref().map_or_else(|| settings.client(port), LocalMachine::client);
-        Ok(LocalNode { data: data.to_owned(), access, machine, supervisor })
+        Ok(LocalNode { data: data.to_owned(), access, machine, generation, supervisor })
     }
 
     /// Returns the client configuration for a data directory's node, or `None` if no service is running the
@@ -144,6 +153,15 @@ impl LocalNode {
         if task::spawn_blocking(move || data_dir::has_free_space(&data)).await.unwrap_or(false) {
             tracing::info!("the disk is writable again; restarting the node");
             self.supervisor.restart().await;
+        }
+    }
+
+    /// Keeps recording in the object store how recent the data directory is. If the store was unavailable at
+    /// startup and reveals a rollback later, the nodes are restarted.
+    pub async fn track_generation(&self, store: &Store) -> Infallible {
+        match &self.generation {
+            Some(generation) => generation.run(store, || self.supervisor.restart()).await,
+            None => std::future::pending().await,
         }
     }
 

@@ -66,7 +66,8 @@ pub(super) fn has_data(folder: &Path) -> Result<bool, LocalNodeError> {
     Ok(ports(folder)?.iter().any(has_files))
 }
 
-fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
+/// Returns the ports of the nodes that have a subdirectory.
+pub(super) fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
     let entries = fs::read_dir(folder).map_err(file_error(folder))?;
     Ok(entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }

@@ -20,6 +20,9 @@ pub const LEAVING_PRIORITY: u32 = i32::MAX as u32;
 /// Marker file next to the node directories, indicating that the cluster no longer needs them.
 pub const LEFT_FILE: &str = "left";
 
+/// Marker file in a node's directory, indicating that the directory was rolled back to a snapshot.
+pub const ROLLED_BACK_FILE: &str = "rolled-back";
+
 /// Maximum difference between two clocks that still agree, in milliseconds.
 pub const CLOCK_SKEW_MS_MAX: u64 = 2_000;
 

@@ -1,4 +1,4 @@
-//! The object store: a directory or an S3 bucket. Objects are compressed and immutable.
+//! The object store: a directory or an S3 bucket. Objects are compressed and immutable, except for counters.
 
 use std::fmt;
 use std::io::{Read, Write};
@@ -209,6 +209,27 @@ impl Store {
         self.request(with_deadline(async { ignore_not_found(read.await) })).await
     }
 
+    /// Reads a counter. Returns 0 if it is missing, or if a power failure has left it empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store is unavailable.
+    pub async fn read_counter(&self, name: &str) -> Result<u64, CatalogError> {
+        let bytes = self.get_packed(name).await?.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&bytes).parse().unwrap_or(0))
+    }
+
+    /// Overwrites a counter. This does not need the cluster, which keeps no copy of counters. It does not
+    /// affect [`Store::is_unavailable`] either, because a store that is nearly full may still accept it.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a message for the operator if the store is unavailable.
+    pub async fn write_counter(&self, name: &str, value: u64) -> Result<(), String> {
+        self.check_mounted().await?;
+        with_deadline(self.objects.put(&name.into(), value.to_string().into())).await.map(drop)
+    }
+
     /// Lists the objects under a directory. The names are sorted and relative to that directory.
     ///
     /// # Errors
@@ -253,16 +274,17 @@ impl Store {
         self.request(with_deadline(delete)).await.map(drop)
     }
 
+    async fn check_mounted(&self) -> Result<(), String> {
+        if self.is_verified.load(Ordering::Relaxed) { Ok(()) } else { self.check_marker().await.map(drop) }
+    }
+
     /// Checks the marker before the work, so that nothing is written to an empty mount point, and afterward,
     /// in case the directory was unmounted in between.
     async fn request<T>(&self, work: impl Future<Output = Result<T, String>>) -> Result<T, CatalogError> {
-        let check = || async {
-            if self.is_verified.load(Ordering::Relaxed) { Ok(0) } else { self.check_marker().await }
-        };
         let checked = async {
-            check().await?;
+            self.check_mounted().await?;
             let done = work.await?;
-            check().await.map(|_| done)
+            self.check_mounted().await.map(|()| done)
         };
         let done = checked.await;
         match (self.has_failed.swap(done.is_err(), Ordering::Relaxed), &done) {
