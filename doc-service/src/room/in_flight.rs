@@ -107,10 +107,15 @@ impl InFlightEdits {
     /// Removes and returns the updates that were not echoed in time, in publication order. The channel
     /// dropped these updates, but they are still in the log.
     pub fn take_lost(&mut self, now: Instant) -> Vec<Bytes> {
-        let is_lost = |_: &Bytes, edit: &mut UnseenEdit| now.saturating_duration_since(edit.at) >= LOST_AFTER;
-        let mut lost: Vec<_> = self.unseen.extract_if(is_lost).collect();
-        lost.sort_by_key(|(_, edit)| edit.at);
-        lost.into_iter().map(|(update, _)| update).collect()
+        self.take_unseen(|_, edit| now.saturating_duration_since(edit.at) >= LOST_AFTER)
+    }
+
+    /// Stops waiting for the echoes of some updates, and returns them, oldest first.
+    pub fn take_unseen(&mut self, is_taken: impl Fn(&Bytes, &UnseenEdit) -> bool) -> Vec<Bytes> {
+        let taken = self.unseen.extract_if(|update, edit| is_taken(update, edit));
+        let mut taken: Vec<_> = taken.map(|(update, edit)| (edit.at, update)).collect();
+        taken.sort();
+        taken.into_iter().map(|(_, update)| update).collect()
     }
 
     /// Returns the number of the last publication.

@@ -13,6 +13,29 @@ use shared::protocol::StateVector;
 
 use super::echo::is_covered;
 
+/// A state that another service has saved. The log entries that it covers may be gone.
+pub(super) struct SavedState<'a> {
+    state: Update<'a>,
+    clocks: StateVector,
+}
+
+impl<'a> SavedState<'a> {
+    pub(super) fn parse(state: &'a [u8]) -> Option<SavedState<'a>> {
+        let state = Update::parse(state, UpdateLimits::DOCUMENT).ok()?;
+        let last_blocks = state.clients().filter_map(<[_]>::last);
+        let clocks = last_blocks.map(|block| (block.id.client, block.end())).collect();
+        Some(SavedState { state, clocks })
+    }
+
+    /// Returns true if the state has all insertions and deletions of an update.
+    pub(super) fn contains(&self, update: &[u8]) -> bool {
+        Update::parse(update, UpdateLimits::DOCUMENT).is_ok_and(|update| {
+            update.blocks.iter().all(|block| block.end() <= self.clocks.clock(block.id.client))
+                && update.deletes.iter().all(|delete| is_covered(delete, &self.state.deletes))
+        })
+    }
+}
+
 /// Received updates that may be missing from the log.
 #[derive(Debug, Default)]
 pub struct UnloggedUpdates {
@@ -50,20 +73,8 @@ impl UnloggedUpdates {
 
     /// Drops the updates that another service's state contains, because they can no longer be found in the
     /// log.
-    pub fn remove_contained(&mut self, state: &[u8]) {
-        if self.received.is_empty() {
-            return;
-        }
-        let Ok(state) = Update::parse(state, UpdateLimits::DOCUMENT) else { return };
-        let known: StateVector =
-            state.clients().filter_map(<[_]>::last).map(|block| (block.id.client, block.end())).collect();
-
-        let is_contained = |update: Update<'_>| {
-            update.blocks.iter().all(|block| block.end() <= known.clock(block.id.client))
-                && update.deletes.iter().all(|delete| is_covered(delete, &state.deletes))
-        };
-        self.received
-            .retain(|update, _| !Update::parse(update, UpdateLimits::DOCUMENT).is_ok_and(is_contained));
+    pub(super) fn remove_contained(&mut self, state: &SavedState<'_>) {
+        self.received.retain(|update, _| !state.contains(update));
     }
 
     /// Returns the updates in no particular order.

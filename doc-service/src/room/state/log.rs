@@ -7,6 +7,7 @@ use shared::protocol::message::encode_with_author;
 
 use super::{Effects, Room};
 use crate::room::request::NOTHING;
+use crate::room::unlogged::SavedState;
 use crate::room::writes::COMBINED_EDITS;
 
 /// Maximum total size of the unlogged edits that a snapshot records in the document's metadata, in bytes.
@@ -40,7 +41,7 @@ impl Room {
 
     /// Merges a state saved by another service. Any new edits that it contains were missed on the channel.
     pub fn merge_saved_state(&mut self, state: &[u8], out: &mut Effects) {
-        self.unlogged.remove_contained(state);
+        self.stop_waiting_for_edits_in(state);
         match self.document.merge_snapshot(state) {
             Ok(Some(delta)) => {
                 self.participants.send_all(&[encode_with_author(&delta, COMBINED_EDITS).into()]);
@@ -49,6 +50,22 @@ impl Room {
             Ok(None) => {}
             Err(bad) => self.on_bad_update(&bad, out),
         }
+    }
+
+    /// Treats the edits in another service's state like log entries, because they may no longer be in the
+    /// log.
+    fn stop_waiting_for_edits_in(&mut self, state: &[u8]) {
+        if self.unlogged.is_empty() && !self.in_flight.has_unseen() {
+            return;
+        }
+        let Some(state) = SavedState::parse(state) else { return };
+        self.unlogged.remove_contained(&state);
+
+        // The document already has the room's own edits, so merging the state would not relay them.
+        let own = self.in_flight.take_unseen(|update, _| *update != NOTHING && state.contains(update));
+        let relay: Vec<Bytes> =
+            own.iter().map(|update| encode_with_author(update, COMBINED_EDITS).into()).collect();
+        self.participants.send_all(&relay);
     }
 
     /// Returns the document's edits that no save has found in the log or in a state, in no particular order.

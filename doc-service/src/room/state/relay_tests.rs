@@ -58,3 +58,22 @@ async fn edit_is_not_credited_with_the_pending_edits_that_it_releases() {
         assert_eq!(Vec::from_iter(relayed.iter().map(|message| split_author(message).1)), [COMBINED_EDITS]);
     }
 }
+
+#[tokio::test]
+async fn edit_with_a_lost_echo_is_relayed_once_another_service_has_saved_it() {
+    let (mut room, now) = room();
+    let mut out = Effects::default();
+    let author = room.join(Outbox::default(), false).unwrap();
+    let reader = Outbox::default();
+    room.join(reader.clone(), false).unwrap();
+    messages(&reader).await.unwrap();
+
+    let doc = Doc::with_client_id(1);
+    let saved = type_text(&doc, "saved");
+    room.request(author, RoomRequest::Edit(saved.clone()), now, &mut out);
+    room.request(author, RoomRequest::Edit(type_text(&doc, " but not this")), now, &mut out);
+    room.merge_saved_state(&saved.update, &mut out);
+
+    reader.ping();
+    assert_eq!(messages(&reader).await.unwrap(), [channel_message(&saved.update)]);
+}
