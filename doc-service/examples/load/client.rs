@@ -34,6 +34,8 @@ pub(crate) struct TargetDocument {
     /// HOST:PORT
     pub(crate) server: String,
     pub(crate) document: String,
+    /// The access token, if the server requires one.
+    pub(crate) token: Option<String>,
 }
 
 /// Sending half of a connection.
@@ -83,12 +85,13 @@ impl TargetDocument {
 
     async fn dial(&self) -> (Sender, Receiver) {
         let (server, document) = (&self.server, &self.document);
+        let query = self.token.as_ref().map(|token| format!("?token={token}")).unwrap_or_default();
         let socket = TcpStream::connect(server).await.expect("the server should be listening");
         socket.set_nodelay(true).expect("nodelay");
         // tungstenite zeroes its read buffer before each read, and the default is 128 KiB.
         let config = tungstenite::protocol::WebSocketConfig::default().read_buffer_size(4_096);
         let (socket, _) =
-            client_async_with_config(format!("ws://{server}/ws/{document}"), socket, Some(config))
+            client_async_with_config(format!("ws://{server}/ws/{document}{query}"), socket, Some(config))
                 .await
                 .expect("the handshake failed");
         let (sink, stream) = socket.split();

@@ -14,6 +14,8 @@
 //! $load --text 270000 --clients 1 --per-second 2 --seconds 18
 //! # Many documents with one typist each
 //! $load --documents 200 --clients 1 --per-second 2 --seconds 8
+//! # The same on three servers
+//! $load --pid $SECOND --pid $THIRD --token $TOKEN --documents 200 --clients 1 --per-second 2 --seconds 8
 //! # From 200 documents up, until p99 latency passes 100 ms
 //! $load --ramp 200 --documents 9000 --clients 2 --typists 1 --per-second 4 --seconds 3 --cursors 1
 //! # A room of 100, where 10 type
@@ -140,6 +142,7 @@ fn parse_flags() -> Flags {
             protocol: Protocol::YWebsocket,
             server: "127.0.0.1:8080".into(),
             document: format!("load-{:x}", random_u64()),
+            token: None,
         },
         cluster: None,
         meter: Meter::default(),
@@ -176,6 +179,7 @@ fn parse_flags() -> Flags {
             }
             "--cluster" => flags.cluster = Some(value),
             "--document" => flags.target.document = value,
+            "--token" => flags.target.token = Some(value),
             "--clients" => flags.clients = number() as usize,
             "--pid" => flags.meter.watch(number() as u32),
             "--documents" => flags.documents = number() as usize,
