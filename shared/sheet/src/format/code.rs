@@ -269,7 +269,7 @@ fn parse_bracket(inside: &str, section: &mut FormatSection) {
         section.color = Some(color);
     }
     if let Some(symbol) = inside.strip_prefix('$') {
-        let symbol = symbol.rsplit_once('-').map_or(symbol, |(symbol, _)| symbol);
+        let symbol = symbol.split_once('-').map_or(symbol, |(symbol, _)| symbol);
         if !symbol.is_empty() {
             section.parts.push(FormatToken::Symbol(symbol.to_owned()));
         }

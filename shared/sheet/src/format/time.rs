@@ -26,6 +26,13 @@ pub(super) fn format_date_time(parts: &[FormatToken], number: f64, locale: &Loca
         return None;
     }
     let date = date.unwrap_or_default();
+    // Without a month or year, `d` counts the days of a short duration, as in Excel.
+    let has_month_or_year =
+        parts.iter().any(|part| matches!(part, FormatToken::Month(_) | FormatToken::Year(_)));
+    let day = match total.div_euclid(DAY) {
+        days @ 0..=31 if !has_month_or_year => days,
+        _ => i64::from(date.day()),
+    };
     let time = total.rem_euclid(DAY);
     let hour = time / HOUR;
     let halves = parts.contains(&FormatToken::HalfDay);
@@ -42,7 +49,7 @@ pub(super) fn format_date_time(parts: &[FormatToken], number: f64, locale: &Loca
             FormatToken::Month(3) => name(locale.months_short, month),
             FormatToken::Month(5) => name(locale.months, month).chars().take(1).collect(),
             FormatToken::Month(_) => name(locale.months, month),
-            FormatToken::Day(letters @ (1 | 2)) => two(i64::from(date.day()), *letters),
+            FormatToken::Day(letters @ (1 | 2)) => two(day, *letters),
             FormatToken::Day(3) => name(locale.days_short, weekday),
             FormatToken::Day(_) => name(locale.days, weekday),
             FormatToken::Hour(letters) => two(if halves { (hour + 11) % 12 + 1 } else { hour }, *letters),
