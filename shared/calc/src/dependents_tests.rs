@@ -112,9 +112,9 @@ fn edit_recalculates_only_dependent_and_volatile_formulas() {
     }
     let mut evaluator = Evaluator::default();
     let load = Some(Arc::new(WorkbookInput::from_workbook(document.workbook())));
-    evaluator.compute(CalcBatch { load, edits: Vec::new(), alone: None }).unwrap();
+    evaluator.compute(CalcBatch { load, edits: Vec::new(), alone: None });
     let edits = vec![(0, CellInput { row: 48, col: 0, input: InputValue::Formula("=A48*2".into()) })];
-    let outcome = evaluator.compute(CalcBatch { load: None, edits, alone: None }).unwrap();
+    let outcome = evaluator.compute(CalcBatch { load: None, edits, alone: None });
     let values: Vec<_> = outcome.values.into_iter().map(|one| (one.row, one.value)).collect();
     assert_eq!(
         values,

@@ -1,16 +1,18 @@
-//! Wraps an engine and its workbook. The evaluator accepts full workbooks or individual edits and returns
-//! formula values, subject to a size limit.
+//! Passes whole workbooks or individual edits to an engine, and returns the values that have changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
-use shared::limits::{CALCULATED_BYTES_MAX, CALCULATED_CELLS_MAX, CELL_TEXT_BYTES_MAX, SPILL_CELLS_MAX};
+use rustidocs_formula::{Address, Content, Engine, Environment, ErrorKind, Settings, SheetSettings, Value};
 
-use super::EngineError;
-use super::input::{CellInput, InputValue, WorkbookInput};
-use super::ironcalc::IronCalc;
-use super::uncalculated::ComputedReferences;
+use super::input::{CellInput, InputValue, WorkbookInput, engine_name};
 use super::value::{CalcValue, LIMIT_ERROR};
+
+/// The serial number of 1970-01-01.
+const UNIX_EPOCH_DAYS: f64 = 25_569.0;
+
+const SECONDS_PER_DAY: f64 = 86_400.0;
 
 /// Input to one calculation.
 #[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
@@ -19,14 +21,15 @@ pub struct CalcBatch {
     pub load: Option<Arc<WorkbookInput>>,
     /// Cell edits to apply after any workbook has been loaded, each with its sheet index.
     pub edits: Vec<(usize, CellInput)>,
-    /// Sheet, row and column of a formula to try in isolation; see [`IronCalc::evaluate_in_isolation`].
+    /// Sheet, row and column of a formula to try in isolation; see [`Engine::try_formula`].
     pub alone: Option<(usize, usize, usize)>,
 }
 
 /// Result of one calculation.
 #[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct CalcOutcome {
-    /// The computed values.
+    /// The computed values. The cells of an array follow its formula. [`CalcValue::Nothing`] clears a cell
+    /// that an array no longer fills.
     pub values: Vec<ComputedCell>,
     /// True if only the formulas that depend on the edited cells were recalculated. All other formulas keep
     /// their values.
@@ -58,108 +61,95 @@ impl ComputedCell {
 #[derive(Default)]
 pub struct Evaluator {
     /// The engine, or `None` until the first workbook is loaded.
-    engine: Option<IronCalc>,
-    /// Positions of the formulas in each sheet.
-    formulas: Vec<BTreeSet<(usize, usize)>>,
-    /// Total bytes of strings returned since the last full calculation.
-    bytes: usize,
+    engine: Option<Engine>,
 }
 
 impl Evaluator {
-    /// Applies a batch and recalculates the formulas it may affect.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`EngineError`] if the engine rejects the workbook or an edit, or if the total size of the
-    /// values exceeds the limit.
-    pub fn compute(&mut self, batch: CalcBatch) -> Result<CalcOutcome, EngineError> {
-        let is_new = batch.load.is_some();
+    /// Applies a batch and recalculates the formulas that it affects.
+    pub fn compute(&mut self, batch: CalcBatch) -> CalcOutcome {
+        let is_partial = batch.load.is_none();
         if let Some(workbook) = batch.load {
-            self.load(&workbook)?;
+            self.load(&workbook);
         }
-        let Some(engine) = &mut self.engine else { return Ok(CalcOutcome::default()) };
+        let Some(engine) = &mut self.engine else { return CalcOutcome::default() };
         for (sheet, cell) in &batch.edits {
-            let Some(formulas) = self.formulas.get_mut(*sheet) else { continue };
-            if cell.input.is_formula() {
-                formulas.insert((cell.row, cell.col));
-            } else {
-                formulas.remove(&(cell.row, cell.col));
-            }
-            engine.set(*sheet, cell)?;
+            engine.set(address(*sheet, cell.row, cell.col), content(&cell.input));
         }
         if let Some((sheet, row, col)) = batch.alone {
-            engine.evaluate_in_isolation(sheet, row, col);
-            values(engine, std::iter::once((sheet, row, col)), &BTreeSet::new(), &mut self.bytes)?;
-            return Ok(CalcOutcome::default());
+            engine.try_formula(address(sheet, row, col), current_environment());
+            return CalcOutcome::default();
         }
-        if !is_new
-            && let Some(dependents) = engine.evaluate_dependents(&batch.edits)
-            && let Ok(values) = values(engine, dependents.into_iter(), &BTreeSet::new(), &mut self.bytes)
-        {
-            return Ok(CalcOutcome { values, is_partial: true });
-        }
-        super::what_if::evaluate(engine, self.formulas.iter().map(BTreeSet::len).sum());
-        engine.evaluate();
-        self.bytes = 0;
 
-        let uncalculated = engine.uncalculated_formulas(ComputedReferences::Assume);
-        let sheets = self.formulas.iter().enumerate();
-        let all = sheets.flat_map(|(sheet, cells)| cells.iter().map(move |(row, col)| (sheet, *row, *col)));
-        let values = values(engine, all, &uncalculated, &mut self.bytes)?;
-        Ok(CalcOutcome { values, is_partial: false })
+        engine.calculate(current_environment());
+        let changes = engine.take_changes().filter(|(_, value)| is_partial || **value != Value::Empty);
+        let values = changes.map(|(at, value)| ComputedCell {
+            sheet: at.sheet as usize,
+            row: at.row as usize,
+            col: at.col as usize,
+            value: value.into(),
+        });
+        CalcOutcome { values: values.collect(), is_partial }
     }
 
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
+    /// Replaces the workbook, without calculating it.
+    pub fn load(&mut self, workbook: &WorkbookInput) {
         // The previous workbook may belong to another user, and its memory must not count toward this
         // workbook's limit.
         self.engine = None;
-        let mut engine = IronCalc::new()?;
-        engine.load(workbook)?;
-        let formulas = |cells: &BTreeMap<(u32, u32), InputValue>| {
-            let formulas = cells.iter().filter(|(_, input)| input.is_formula());
-            formulas.map(|((row, col), _)| (*row as usize, *col as usize)).collect()
-        };
-        self.formulas = workbook.sheets.iter().map(|sheet| formulas(&sheet.cells)).collect();
-        self.engine = Some(engine);
-        Ok(())
-    }
-}
-
-/// Returns these formulas' values and adds their string lengths to `bytes`.
-fn values(
-    engine: &IronCalc,
-    formulas: impl Iterator<Item = (usize, usize, usize)>,
-    uncalculated: &BTreeSet<(usize, usize, usize)>,
-    bytes: &mut usize,
-) -> Result<Vec<ComputedCell>, EngineError> {
-    let mut values = Vec::new();
-    for (sheet, first_row, first_col) in formulas {
-        if uncalculated.contains(&(sheet, first_row, first_col)) {
-            values.push(ComputedCell::uncalculated((sheet, first_row, first_col)));
-            continue;
-        }
-        let (rows, cols) = engine.extent(sheet, first_row, first_col);
-        let cells = rows.saturating_mul(cols);
-        let spills = cells <= SPILL_CELLS_MAX && values.len() + cells <= CALCULATED_CELLS_MAX;
-        let (rows, cols) = if spills { (rows, cols) } else { (1, 1) };
-        for row in first_row..first_row + rows {
-            for col in first_col..first_col + cols {
-                let value = limit_text_length(engine.value(sheet, row, col));
-                *bytes += if let CalcValue::Text(text) = &value { text.len() } else { 0 };
-                if *bytes > CALCULATED_BYTES_MAX {
-                    return Err(EngineError("the formula results are too large".to_owned()));
-                }
-                values.push(ComputedCell { sheet, row, col, value });
+        let sheets = workbook.sheets.iter().enumerate().map(|(index, sheet)| SheetSettings {
+            name: sheet.name.clone(),
+            prefix: engine_name(index).into(),
+            filtered_rows: sheet.skipped.filtered.clone(),
+            hidden_rows: sheet.skipped.hidden.clone(),
+        });
+        let settings =
+            Settings { sheets: sheets.collect(), names: workbook.names.clone(), iterates: workbook.iterates };
+        let engine = self.engine.insert(Engine::new(settings));
+        for (input, sheet) in workbook.sheets.iter().zip(0..) {
+            for (&(row, col), cell) in &input.cells {
+                engine.set(Address { sheet, row, col }, content(cell));
             }
         }
     }
-    Ok(values)
+
+    /// Returns false if a cell's formula is malformed, or uses an unknown function or name.
+    pub fn is_supported(&self, sheet: usize, row: usize, col: usize) -> bool {
+        self.engine.as_ref().is_none_or(|engine| engine.is_supported(address(sheet, row, col)))
+    }
 }
 
-/// Replaces a string that is too long for a cell with an error.
-fn limit_text_length(value: CalcValue) -> CalcValue {
-    match value {
-        CalcValue::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => CalcValue::Error(LIMIT_ERROR.to_owned()),
-        value => value,
+impl From<&Value> for CalcValue {
+    fn from(value: &Value) -> CalcValue {
+        match value {
+            Value::Empty => CalcValue::Nothing,
+            Value::Number(number) => CalcValue::Number(*number),
+            Value::Text(text) => CalcValue::Text(text.to_string()),
+            Value::Bool(value) => CalcValue::Bool(*value),
+            Value::Error(error) => CalcValue::Error(error.code().to_owned()),
+        }
     }
+}
+
+fn address(sheet: usize, row: usize, col: usize) -> Address {
+    Address { sheet: sheet as u32, row: row as u32, col: col as u32 }
+}
+
+fn content(input: &InputValue) -> Content<'_> {
+    match input {
+        InputValue::Nothing => Content::Value(Value::Empty),
+        InputValue::Number(number) => Content::Value((*number).into()),
+        InputValue::Text(text) => Content::Value(Value::Text(text.clone())),
+        InputValue::Bool(value) => Content::Value(Value::Bool(*value)),
+        InputValue::Formula(formula) => Content::Formula(formula),
+        // An empty formula is malformed.
+        InputValue::Rejected => Content::Formula("="),
+        InputValue::OverLimit => Content::Excluded(ErrorKind::Limit.code()),
+        InputValue::Excluded(formula) => Content::Excluded(formula),
+    }
+}
+
+/// Returns the time in UTC, and a new seed.
+fn current_environment() -> Environment {
+    let seconds = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() as f64;
+    Environment { now: UNIX_EPOCH_DAYS + seconds / SECONDS_PER_DAY, seed: RandomState::new().hash_one(0_u8) }
 }

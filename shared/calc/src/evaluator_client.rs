@@ -143,8 +143,6 @@ impl EvaluatorClient {
                 engine: RunningEngine::new(program),
                 workbook: Arc::default(),
                 formulas: 0,
-                has_new_formulas: false,
-                reads_formulas: false,
                 over_limit: ExcludedFormulas::default(),
             }),
         });
@@ -345,10 +343,6 @@ struct Worker {
     workbook: Arc<WorkbookInput>,
     /// Number of formulas in the workbook.
     formulas: usize,
-    /// True if formulas were added after the engine loaded its workbook.
-    has_new_formulas: bool,
-    /// True if the workbook uses `FORMULATEXT`, which the engine evaluates only on load.
-    reads_formulas: bool,
     over_limit: ExcludedFormulas,
 }
 
@@ -403,12 +397,6 @@ impl Worker {
             }
             self.workbook = Arc::new(WorkbookInput::from_workbook(&workbook));
             self.formulas = self.workbook.formulas().count();
-            self.reads_formulas = self
-                .workbook
-                .sheets
-                .iter()
-                .flat_map(|it| it.cells.values())
-                .any(super::formula_text::is_used);
         }
         let workbook = Arc::make_mut(&mut self.workbook);
         let (mut changed, mut removed) = (Vec::new(), Vec::new());
@@ -421,8 +409,6 @@ impl Worker {
                 input => sheet.cells.insert(position, input.clone()),
             };
             self.formulas += usize::from(input.is_formula());
-            self.reads_formulas |= super::formula_text::is_used(&input);
-            is_new |= self.reads_formulas && before.iter().chain([&input]).any(InputValue::is_formula);
             if before.is_some_and(|before| before.is_formula()) {
                 self.formulas -= 1;
                 removed.extend(sheet.key_at(row, col).map(|key| (id, key)));
@@ -482,7 +468,7 @@ impl Worker {
         shared: &Shared,
         edits: Option<Vec<(usize, CellInput)>>,
     ) -> Result<CalcOutcome, EngineExited> {
-        let mut outcome = self.evaluate_deterministically(shared, edits);
+        let mut outcome = self.request_values(shared, edits, None);
         for _ in 0..FORMULAS_OVER_LIMIT_MAX {
             if outcome.is_ok() {
                 break;
@@ -508,22 +494,6 @@ impl Worker {
         limits::culprit(trials, is_first_search)
     }
 
-    /// When two arrays spill into the same cell, the engine shows the one it received first. All users must
-    /// see the same result, so the workbook is then reloaded.
-    fn evaluate_deterministically(
-        &mut self,
-        shared: &Shared,
-        edits: Option<Vec<(usize, CellInput)>>,
-    ) -> Result<CalcOutcome, EngineExited> {
-        let outcome = self.request_values(shared, edits, None)?;
-        let is_blocked =
-            |one: &ComputedCell| matches!(&one.value, CalcValue::Error(error) if error == "#SPILL!");
-        if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
-            return self.request_values(shared, None, None);
-        }
-        Ok(outcome)
-    }
-
     /// Requests values from the engine. If there are edits and the engine already has the workbook, only the
     /// edits are sent.
     fn request_values(
@@ -533,13 +503,9 @@ impl Worker {
         alone: Option<CellCoords>,
     ) -> Result<CalcOutcome, EngineExited> {
         let batch = |has_workbook: bool| match edits.filter(|_| has_workbook) {
-            Some(edits) => {
-                self.has_new_formulas |= edits.iter().any(|(_, cell)| cell.input.is_formula());
-                CalcBatch { load: None, edits, alone }
-            }
+            Some(edits) => CalcBatch { load: None, edits, alone },
             None => {
                 FULL_CALCULATIONS.fetch_add(1, Ordering::Relaxed);
-                self.has_new_formulas = false;
                 CalcBatch {
                     load: Some(self.over_limit.exclude_from(&self.workbook)),
                     edits: Vec::new(),
@@ -553,8 +519,12 @@ impl Worker {
     fn index_by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = ComputedCell>) -> Values {
         for ComputedCell { sheet, row, col, value } in computed {
             let Some(sheet) = self.workbook.sheets.get(sheet) else { continue };
-            if let Some(key) = sheet.key_at(row, col) {
-                values.sheets.entry(sheet.id.clone()).or_default().insert(key, value);
+            let Some(key) = sheet.key_at(row, col) else { continue };
+            let cells = values.sheets.entry(sheet.id.clone()).or_default();
+            if value == CalcValue::Nothing {
+                cells.remove(&key);
+            } else {
+                cells.insert(key, value);
             }
         }
         values

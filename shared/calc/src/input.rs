@@ -9,16 +9,6 @@ use shared::limits::{FORMULA_NESTING_MAX, SHEET_NAMES_MAX};
 use super::subtotals::SkippedRows;
 use super::value::{CalcValue, LIMIT_ERROR};
 
-/// Name of the engine's last sheet, which holds metadata. It has one row for each of the other sheets, with
-/// that sheet's used row count, name and internal name. It also stores the defined names and their formulas.
-pub(super) const ABOUT_SHEETS: &str = "RustiDocs_sheets";
-
-/// Name of the engine's sheet for [`crate::formatter`].
-pub(super) const ANSWERS: &str = "RustiDocs_answers";
-
-/// Name of the engine's sheet for [`crate::stepwise`].
-pub(super) const PROBE: &str = "RustiDocs_probe";
-
 /// A cell's content as passed to the engine.
 #[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub enum InputValue {
@@ -209,7 +199,7 @@ impl InputValue {
     }
 }
 
-/// Returns the engine's name for the sheet at this index. User-chosen names may be too long for the engine.
+/// Returns the engine's name for the sheet at this index. Unlike the real name, it needs no quoting.
 pub(super) fn engine_name(place: usize) -> String {
     format!("RustiDocs_{place}")
 }

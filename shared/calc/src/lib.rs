@@ -20,44 +20,30 @@
 //!
 //! # Layout
 //!
-//! - [`ironcalc`]: the spreadsheet engine, built on ironcalc_base.
-//! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
-//!   depend on an edit.
-//! - `rewrite`: works around ironcalc bugs by replacing affected formulas with equivalent ones.
-//! - `stepwise`: computes one formula at a time, and iterates circular references. `formatter`: `TEXT`.
-//! - `what_if`: what-if data tables. `formula_text`: `FORMULATEXT`.
-//! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
-//! - `uncalculated`: finds the formulas that depend on such a formula.
+//! The engine itself is in [`rustidocs_formula`].
+//!
+//! - `rule_formulas`: formula-based conditional formats. `limits`: finds a formula that crashes the engine.
 //! - [`input`]: the engine's input, in which cells and references are identified by position. [`subtotals`]:
 //!   the rows that `SUBTOTAL` ignores.
 //! - [`value`]: cell values. `imported_values`: reuses the values that an import has calculated.
-//! - [`evaluator`]: an engine and its workbook. Limits the result size.
+//! - [`evaluator`]: passes workbooks and edits to an engine.
 //! - [`process`]: runs an evaluator in a separate process, with memory and time limits. [`wire`]: the
 //!   messages exchanged with that process.
 //! - `pool`: a pool of evaluator processes, shared by all workbooks.
 //! - [`evaluator_client`]: computes changes without blocking the caller, and restarts a crashed engine.
 //! - [`view`]: everything derived from values.
 
-mod dependency_graph;
 pub mod evaluator;
 pub mod evaluator_client;
-mod formatter;
-mod formula_text;
 mod imported_values;
 pub mod input;
-pub mod ironcalc;
 mod limits;
-mod partial_recalculation;
 mod pool;
 pub mod process;
-mod rewrite;
 mod rule_formulas;
-mod stepwise;
 pub mod subtotals;
-mod uncalculated;
 pub mod value;
 pub mod view;
-mod what_if;
 pub mod wire;
 mod work_queue;
 
@@ -66,18 +52,9 @@ pub use imported_values::ImportedValues;
 pub use input::{CellInput, InputValue, WorkbookInput};
 pub use process::{Program, serve_if_requested};
 pub use rule_formulas::VisibleCells;
+pub use rustidocs_formula::STACK_BYTES;
 pub use value::{CalcValue, Values};
 pub use view::rendered::RenderedCell;
-
-/// The engine thread's stack size in bytes (address space, not resident memory). The engine parses
-/// recursively, using about 3 KiB per level. Worst-case formulas have 8192 characters and several levels per
-/// character.
-pub const STACK_BYTES: usize = 256 * 1024 * 1024;
-
-/// The engine rejected a workbook or cell. Contains its error message.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("spreadsheet engine error: {0}")]
-pub struct EngineError(pub String);
 
 #[cfg(test)]
 mod cases;

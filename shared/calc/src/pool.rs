@@ -81,7 +81,7 @@ impl RunningEngine {
                 let batch = batch(evaluator.is_some());
                 let computed =
                     catch_unwind(AssertUnwindSafe(|| evaluator.get_or_insert_default().compute(batch)));
-                computed.map_err(|_| EngineExited)?.map_err(|_| EngineExited)
+                computed.map_err(|_| EngineExited)
             }
             RunningEngine::Elsewhere(pool) => pool
                 .with_process(|process, is_own| canceller.compute(process, &batch(is_own)))

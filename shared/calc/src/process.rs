@@ -1,12 +1,9 @@
 //! Runs the engine in a separate process, with limited memory and time.
 //!
-//! A formula is a small program, and anyone who can edit a sheet can write one. Chaining `=A1&A1` across 60
-//! cells produces 2⁶⁰ characters. Multiplying a range by its transpose can produce 4 × 10¹⁰ numbers, and a
-//! recursive LAMBDA can overflow the stack.
-//!
-//! Formula engines cannot detect these cases in advance and cannot be interrupted, and running out of memory
-//! or stack space aborts the process. The engine therefore runs in a subprocess, which is the same binary
-//! started with [`FLAG`]. The subprocess exits if it exceeds a limit or if its parent exits.
+//! A formula is a small program, and anyone who can edit a sheet can write one. The engine has a budget, but
+//! the library functions that it calls cannot be interrupted, and running out of memory aborts the process.
+//! The engine therefore runs in a subprocess, which is the same binary started with [`FLAG`]. The subprocess
+//! exits if it exceeds a limit or if its parent exits.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::path::PathBuf;
@@ -84,7 +81,7 @@ pub fn serve_if_requested() -> Option<ExitCode> {
         Box::new(move |bytes| {
             let batch = wire::decode(&bytes).ok()?;
             drop(bytes);
-            Some(wire::encode(&evaluator.compute(batch).ok()?))
+            Some(wire::encode(&evaluator.compute(batch)))
         })
     })
 }

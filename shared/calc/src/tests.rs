@@ -165,7 +165,7 @@ fn indirect_function_resolves_sheet_names() {
 }
 
 #[test]
-fn named_functions_are_rewritten_like_other_formulas() {
+fn named_functions_are_evaluated_like_other_formulas() {
     let mut fixture = Fixture::new();
     let edit = fixture.document.define_name(FIRST_SHEET, "Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
     fixture.apply_edit(edit);
@@ -174,7 +174,7 @@ fn named_functions_are_rewritten_like_other_formulas() {
 }
 
 #[test]
-fn rewritten_formulas_recalculate_and_keep_their_original_text() {
+fn formulas_recalculate_and_keep_their_text() {
     let mut fixture = Fixture::new();
     for (n, typed) in ["apple", "pear", "", "apple"].iter().enumerate() {
         fixture.put(FIRST_SHEET, &format!("A{}", n + 1), typed);
@@ -505,7 +505,7 @@ fn criteria_compare_fifteen_digits() {
 }
 
 #[test]
-fn not_equal_excludes_matching_text_or_gives_an_error() {
+fn not_equal_excludes_matching_text() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [("A1", "'2.5"), ("A2", "teapot"), ("B1", "9"), ("B2", "1")] {
         fixture.put(FIRST_SHEET, cell, typed);
@@ -514,8 +514,8 @@ fn not_equal_excludes_matching_text_or_gives_an_error() {
     for (formula, result) in [
         (r#"=SUMIF(A1:A2,"<>2.5",B1:B2)"#, "1"),
         (r#"=MINIFS(B1:B2,A1:A2,"<>2.5")"#, "1"),
-        (r#"=MAXIFS(B1:B2,A1:A2,"<>2.5")"#, "#CALC!"),
-        (&five_criteria, "#CALC!"),
+        (r#"=MAXIFS(B1:B2,A1:A2,"<>2.5")"#, "1"),
+        (&five_criteria, "2"),
     ] {
         fixture.put(FIRST_SHEET, "C1", formula);
         assert_eq!(fixture.displayed("C1"), result, "{formula}");

@@ -45,7 +45,7 @@ fn column_without(document: &SheetDocument, excluded: &str, sheet: usize, col: u
     let batch = CalcBatch { load: Some(exclusions.exclude_from(&workbook)), ..CalcBatch::default() };
 
     let engine = std::thread::Builder::new().stack_size(STACK_BYTES);
-    let outcome = engine.spawn(|| Evaluator::default().compute(batch)).unwrap().join().unwrap().unwrap();
+    let outcome = engine.spawn(|| Evaluator::default().compute(batch)).unwrap().join().unwrap();
     let cells = outcome.values.iter().filter(|cell| cell.sheet == sheet && cell.col == col);
     cells.map(|cell| cell.value.format_for_display(None, &Locale::default())).collect()
 }

@@ -96,7 +96,7 @@ fn recursive_formula_hits_the_limit() {
 }
 
 #[test]
-fn long_calculation_times_out() {
+fn long_calculation_hits_the_limit() {
     let slow = "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))";
     assert_hits_limit("MAP", &[slow.to_owned()]);
 }
@@ -147,7 +147,7 @@ fn engine_exits_when_evaluator_is_dropped() {
     const SECONDS: u64 = 3_599;
     let mut fixture =
         Fixture::with_program(Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) });
-    fixture.fill_column(0, &["=MAP(SEQUENCE(1000000),LAMBDA(x,SUM(SEQUENCE(1000000))))".to_owned()]);
+    fixture.fill_column(0, &["=MAP(SEQUENCE(1000000),LAMBDA(x,SUM(LEN(SEQUENCE(1000000)/7))))".to_owned()]);
     wait::until("the engine is running", || count_processes(SECONDS) == 1);
     drop(fixture);
     wait::until("the engine has exited", || count_processes(SECONDS) == 0);

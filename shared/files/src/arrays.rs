@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::{CellInput, CellRange, Position};
-use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
+use shared::limits::{FILE_ARRAY_CELLS_MAX, SHEET_CELLS_MAX};
 
 use super::FileError;
 use super::cached_values::{error_formula, replace_with_value};
@@ -60,7 +60,7 @@ impl ArrayFormulas {
             if cell.formula == error_formula(&cell.value) {
                 continue;
             }
-            if let Some(formula) = cell.formula.take_if(|_| range.cell_count() > SPILL_CELLS_MAX) {
+            if let Some(formula) = cell.formula.take_if(|_| range.cell_count() > FILE_ARRAY_CELLS_MAX) {
                 replace_with_value(cell, &formula, &mut sheet.notes, losses);
                 continue;
             }
@@ -110,12 +110,12 @@ mod tests {
             value: CellInput::Bool(true),
             formula,
         };
-        let cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(SPILL_CELLS_MAX, None)];
+        let cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(FILE_ARRAY_CELLS_MAX, None)];
         let (mut arrays, mut losses) = (ArrayFormulas::default(), Losses::default());
         arrays.add(CellRange::between(cells[0].at, cells[1].at), false).unwrap();
         let mut sheet = ImportedSheet { cells, ..ImportedSheet::default() };
         arrays.clear_spill_ranges(&mut sheet, &mut losses);
-        assert_eq!(sheet.cells, [cell(0, None), cell(SPILL_CELLS_MAX, None)]);
+        assert_eq!(sheet.cells, [cell(0, None), cell(FILE_ARRAY_CELLS_MAX, None)]);
         assert_eq!(losses.count(LossKind::Formulas), 1);
     }
 }

@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::thread;
 
-use rustidocs_calc::evaluator::ComputedCell;
-use rustidocs_calc::ironcalc::IronCalc;
+use rustidocs_calc::evaluator::{ComputedCell, Evaluator};
 use rustidocs_calc::{CalcValue, ImportedValues, InputValue, STACK_BYTES, WorkbookInput, has_formulas, wire};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with_trait};
@@ -191,12 +190,11 @@ fn mark_unsupported(mut input: WorkbookInput, differences: &mut BTreeMap<(usize,
         });
     }
     let mark = || {
-        let mut engine = IronCalc::new().ok()?;
-        engine.load(&input).ok()?;
+        let mut engine = Evaluator::default();
+        engine.load(&input);
         let unknown =
             differences.iter_mut().filter(|((place, at), _)| !engine.is_supported(*place, at.row, at.col));
         unknown.for_each(|(_, difference)| *difference = Difference::Unknown);
-        Some(())
     };
     // If this thread fails, the cells are still reported as mismatches.
     thread::scope(|scope| {

@@ -101,5 +101,5 @@ pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Cal
         return EngineProcess::start(&program).ok()?.compute(&batch).ok();
     }
     let engine = thread::Builder::new().stack_size(STACK_BYTES);
-    engine.spawn(move || Evaluator::default().compute(batch)).ok()?.join().ok()?.ok()
+    engine.spawn(move || Evaluator::default().compute(batch)).ok()?.join().ok()
 }

@@ -216,8 +216,8 @@ pub const FORMULAS_OVER_LIMIT_MAX: usize = 4;
 /// Maximum number of cells per workbook for which conditional format formulas are evaluated.
 pub const RULE_FORMULAS_MAX: usize = 100_000;
 
-/// Maximum CPU time per workbook calculation, in seconds. For comparison, calculating 100,000 formulas takes
-/// 31 ms.
+/// Maximum CPU time per workbook calculation, in seconds. This is a last resort: the engine's own budget
+/// normally ends a calculation first.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
 /// Maximum time that an action waits for formula results, in seconds. This allows both the current
@@ -240,8 +240,8 @@ pub const CALCULATED_CELLS_MAX: usize = 2 * SHEET_CELLS_MAX;
 /// Maximum bytes of text in a workbook's formula results.
 pub const CALCULATED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum number of cells that one formula can spill into.
-pub const SPILL_CELLS_MAX: usize = 100_000;
+/// Maximum number of cells in an imported array formula. A larger one is replaced with its values.
+pub const FILE_ARRAY_CELLS_MAX: usize = 100_000;
 
 /// Maximum imported spreadsheet file size, in bytes. A million cells take about 10 MB.
 pub const FILE_BYTES_MAX: usize = 32 * 1024 * 1024;

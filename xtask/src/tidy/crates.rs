@@ -13,7 +13,8 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (CATALOG, &["shared", RUNTIME, DOCUMENT]),
     (DOCUMENT, &["shared"]),
     (SHEET, &["shared", DOCUMENT]),
-    (CALC, &["shared", DOCUMENT, SHEET]),
+    (FORMULA, &["shared", SHEET]),
+    (CALC, &["shared", DOCUMENT, SHEET, FORMULA]),
     (FILES, &["shared", DOCUMENT, SHEET, CALC, EDITOR, MARKDOWN]),
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     (MARKDOWN, &[DOCUMENT]),
@@ -34,6 +35,7 @@ const RUNTIME: &str = "rustidocs-runtime";
 const CATALOG: &str = "rustidocs-catalog";
 const DOCUMENT: &str = "rustidocs-document";
 const SHEET: &str = "rustidocs-sheet";
+const FORMULA: &str = "rustidocs-formula";
 const CALC: &str = "rustidocs-calc";
 const EDITOR: &str = "rustidocs-editor";
 const FILES: &str = "rustidocs-files";

@@ -462,11 +462,14 @@ async fn conditional_formats_follow_scrolling_and_are_printed() {
     ana.wait("A200 is filled", |ana| ana.latest["view"]["cells"][0]["fill"] == "#abcdef").await;
 }
 
+/// A formula that takes seconds to use up its budget.
+const SLOW_FORMULA: &str = "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(LEN(SEQUENCE(100000)/7))))";
+
 #[tokio::test]
 async fn slow_rule_is_reported_and_does_not_delay_values() {
     let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
-    let (cells, slow) = (range("A1", "A1"), "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))");
+    let (cells, slow) = (range("A1", "A1"), SLOW_FORMULA);
     ana.perform(
         json!({ "do": "add_rule", "range": cells, "test": "formula", "operands": [slow], "style": {} }),
     )
@@ -481,7 +484,7 @@ async fn slow_rule_is_reported_and_does_not_delay_values() {
 async fn opening_a_slow_workbook_shows_that_it_is_calculating() {
     let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
-    ana.type_into("A1", "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))").await;
+    ana.type_into("A1", SLOW_FORMULA).await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
     ben.wait("the calculation is reported", |ben| ben.latest["calculation"] == "running").await;
     // The request waits for up to 20 seconds.

@@ -1,8 +1,8 @@
 //! Tests formulas against expected values from LibreOffice and Excel.
 //!
 //! `formulas.tsv` has typical user formulas. Its header lists the cells they read. `found.tsv` has formulas
-//! that ironcalc got wrong, found by comparing with LibreOffice (`libreoffice.rs`) or fixed by the `rewrite`
-//! rules. Add new bugs there.
+//! that were once wrong, mostly found by comparing with LibreOffice (`libreoffice.rs`).
+//! Add new bugs there.
 
 use std::collections::BTreeMap;
 
@@ -129,7 +129,7 @@ fn common_formulas_return_correct_value_or_error() {
 
 #[test]
 fn known_engine_bugs_are_handled() {
-    check(include_str!("found.tsv"), 742);
+    check(include_str!("found.tsv"), 752);
 }
 
 #[test]

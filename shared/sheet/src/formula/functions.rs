@@ -44,8 +44,6 @@ pub enum ParameterKind {
     Range,
     /// `t`: a single string. Numbers are converted to text.
     Text,
-    /// `d`: a single date, which may be given as text.
-    Date,
     /// `s`: any other scalar.
     Value,
 }
@@ -56,43 +54,14 @@ pub enum ParameterKind {
 pub enum FunctionTrait {
     /// A widely used function, which is listed first in suggestions.
     Common,
-    /// The engine natively applies the function element-wise to all arguments.
-    Elementwise,
     /// Always returns an array.
     Array,
-    /// May return either a scalar or an array; the shape is not known until evaluation.
-    Unsure,
-    /// Returns text, a logical value, or a number with at most 15 digits.
-    Short,
-    /// Returns a number with any number of digits.
-    Number,
-    /// Returns a logical value.
-    Logical,
-    /// Returns text derived from other text.
-    CutsText,
     /// Evaluates range arguments as arrays, even in a non-array formula from a file.
     TakesArray,
     /// Treats a union of ranges as several arguments.
     TakesUnion,
-    /// Ignores text and logical values, although the engine does count logical values in computed arrays.
-    SkipsTexts,
-    /// Accepts only numbers. The engine ignores non-numeric values or treats them as 0.
-    OnlyNumbers,
-    /// Measures statistical dispersion. The engine incorrectly returns 0 for nearly equal values such as
-    /// 79440523.45 and 79440523.48.
-    Spread,
     /// Matches ranges against criteria, and may extend a smaller range to match the size of another range.
     Criteria,
-    /// Looks up a value in a list.
-    Lookup,
-    /// Sensitive to floating-point cancellation error in its arguments.
-    ShowsRest,
-    /// Adds numbers, so the result is subject to floating-point cancellation.
-    Sum,
-    /// Scale-invariant: scaling the inputs does not change the result.
-    Ratio,
-    /// The result changes on every recalculation.
-    Volatile,
     /// The result is different each time the function is called.
     Random,
     /// May depend on data other than the cell values in its arguments.
@@ -163,7 +132,6 @@ pub fn parameter(function: &str, place: usize) -> ParameterKind {
     let kinds = BY_NAME.get(function).map_or("", |function| function.kinds).as_bytes();
     match kinds.get(place).or(kinds.last()) {
         Some(b'r') => ParameterKind::Range,
-        Some(b'd') => ParameterKind::Date,
         Some(b't') => ParameterKind::Text,
         _ => ParameterKind::Value,
     }

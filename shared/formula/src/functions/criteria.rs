@@ -1,0 +1,286 @@
+//! `COUNTIF`, `SUMIFS` and the other functions that select cells by criteria such as `">5"` or `"a*"`.
+
+use std::cmp::Ordering;
+use std::ops::RangeInclusive;
+
+use super::definition::{Body, EagerBody, Function, MANY};
+use super::statistics::Sorted;
+use crate::engine::Engine;
+use crate::eval::{CacheKey, Call, Operand, Outcome, Stop};
+use crate::grid::{Area, Grid, INDEXED_ROWS_MIN, Matching};
+use crate::syntax::Scalars;
+use crate::value::{
+    Comparison, ErrorKind, Key, Pattern, Shape, Summary, Total, Value, compare, parse_number,
+};
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    conditional("COUNTIF", 2..=2, 1, count_ifs),
+    conditional("COUNTIFS", 2..=MANY, 1, count_ifs),
+    conditional("SUMIF", 2..=3, 1, |call| total_if(call, Total::Sum)),
+    conditional("AVERAGEIF", 2..=3, 1, |call| total_if(call, Total::Average)),
+    conditional("SUMIFS", 3..=MANY, 2, |call| total_ifs(call, Total::Sum)),
+    conditional("AVERAGEIFS", 3..=MANY, 2, |call| total_ifs(call, Total::Average)),
+    conditional("MAXIFS", 3..=MANY, 2, |call| total_ifs(call, Total::Max)),
+    conditional("MINIFS", 3..=MANY, 2, |call| total_ifs(call, Total::Min)),
+];
+
+/// Formulas share a result if it takes at least this many cells to compute.
+const SHARED_CANDIDATES_MIN: usize = 64;
+
+/// The operators that a criterion can start with, longest first.
+const OPERATORS: [(&str, Comparison); 6] = [
+    ("<>", Comparison::NotEqual),
+    ("<=", Comparison::LessOrEqual),
+    (">=", Comparison::GreaterOrEqual),
+    ("<", Comparison::Less),
+    (">", Comparison::Greater),
+    ("=", Comparison::Equal),
+];
+
+const fn conditional(
+    name: &'static str,
+    arity: RangeInclusive<usize>,
+    first_criterion: usize,
+    body: EagerBody,
+) -> Function {
+    Function::new(name, arity, Body::Eager(body), Scalars::EveryOtherFrom(first_criterion)).per_reference()
+}
+
+/// A test for the value of a cell.
+pub(super) enum Criterion {
+    /// An empty cell or an empty string.
+    Blank,
+    /// An equal value. A number also matches a string that spells it.
+    Equal(Key),
+    Like(Pattern),
+    /// A greater or smaller value of the same type.
+    Ordered(Comparison, Value),
+    Not(Box<Criterion>),
+}
+
+impl Criterion {
+    pub(super) fn new(value: &Value) -> Criterion {
+        let text = match value {
+            Value::Text(text) if text.is_empty() => return Criterion::Blank,
+            Value::Text(text) => text,
+            Value::Empty => return Criterion::equal_to(&Value::Number(0.0)),
+            other => return Criterion::equal_to(other),
+        };
+        let prefixed =
+            OPERATORS.iter().find_map(|(prefix, operator)| Some((*operator, text.strip_prefix(prefix)?)));
+        let (operator, operand) = prefixed.unwrap_or((Comparison::Equal, text));
+        let operand = parse_operand(operand);
+        match operator {
+            Comparison::Equal => Criterion::equal_to(&operand),
+            Comparison::NotEqual => Criterion::Not(Box::new(Criterion::equal_to(&operand))),
+            _ => Criterion::Ordered(operator, operand),
+        }
+    }
+
+    fn equal_to(value: &Value) -> Criterion {
+        Pattern::in_value(value).map_or_else(|| Criterion::Equal(Key::new(value)), Criterion::Like)
+    }
+
+    pub(super) fn matches(&self, value: &Value) -> bool {
+        match self {
+            Criterion::Blank => value.is_blank(),
+            Criterion::Equal(key @ Key::Number(_)) => {
+                key.matches(value) || Key::of_numeric_text(value).as_ref() == Some(key)
+            }
+            Criterion::Equal(key) => key.matches(value),
+            Criterion::Like(pattern) => pattern.matches(value),
+            Criterion::Ordered(_, Value::Empty | Value::Error(_)) => false,
+            Criterion::Ordered(operator, bound) => {
+                value.has_type_of(bound) && operator.accepts(compare(value, bound))
+            }
+            Criterion::Not(criterion) => !criterion.matches(value),
+        }
+    }
+
+    /// Returns the steps for testing a value.
+    pub(super) fn steps(&self, value: &Value) -> usize {
+        match (self, value) {
+            (Criterion::Like(pattern), _) => pattern.steps(value.text_bytes()),
+            (Criterion::Not(criterion), _) => criterion.steps(value),
+            (Criterion::Ordered(..) | Criterion::Equal(Key::Number(_)), Value::Text(_)) => 4 * value.steps(),
+            _ => value.steps(),
+        }
+    }
+}
+
+fn parse_operand(text: &str) -> Value {
+    if text.is_empty() {
+        return Value::Empty;
+    }
+    let value = Value::from(text);
+    parse_number(text.trim_start(), None)
+        .map(Value::from)
+        .or_else(|| value.to_bool().ok().map(Value::Bool))
+        .or_else(|| ErrorKind::from_code(text).map(Value::Error))
+        .unwrap_or(value)
+}
+
+/// A range, and the test for its cells.
+struct Condition {
+    area: Area,
+    criterion: Criterion,
+}
+
+impl Condition {
+    /// Returns the matching rows if the column's index can find them.
+    fn indexed_rows<'g>(&self, grid: &'g Grid) -> Option<&'g [u32]> {
+        let (key, matching) = match &self.criterion {
+            Criterion::Equal(key @ Key::Number(_)) => (key, Matching::Numeric),
+            Criterion::Equal(key @ (Key::Text(_) | Key::Bool(_))) => (key, Matching::Exact),
+            _ => return None,
+        };
+        let Shape { rows, cols, .. } = self.area.shape();
+        let column = grid.column(self.area.sheet, self.area.left);
+        (cols == 1 && rows >= INDEXED_ROWS_MIN).then(|| column.find(key, matching, self.area.rows()))
+    }
+}
+
+/// Returns the condition that an index narrows down the most, by position, and its rows.
+fn narrowest<'g>(conditions: &[Condition], grid: &'g Grid) -> Option<(usize, &'g [u32])> {
+    let conditions = conditions.iter().enumerate();
+    let indexed =
+        conditions.filter_map(|(position, condition)| Some((position, condition.indexed_rows(grid)?)));
+    indexed.min_by_key(|(_, rows)| rows.len())
+}
+
+fn count_ifs(call: &mut Call<'_>) -> Outcome {
+    evaluate(call.engine, call.args, None)
+}
+
+fn total_if(call: &mut Call<'_>, total: Total) -> Outcome {
+    let tested = call.area(0)?;
+    // Only the first cell of the third argument matters.
+    let values = if call.has(2) { Area::starting_at(call.area(2)?.first(), tested.shape()) } else { tested };
+    let tested = Operand::Reference(Area::starting_at(tested.first(), values.shape()));
+    evaluate(call.engine, &[tested, call.args[1].clone()], Some((total, values)))
+}
+
+fn total_ifs(call: &mut Call<'_>, total: Total) -> Outcome {
+    let values = call.area(0)?;
+    evaluate(call.engine, &call.args[1..], Some((total, values)))
+}
+
+/// Counts the cells that satisfy pairs of a range and a criterion, or totals the corresponding values.
+fn evaluate(engine: &mut Engine, pairs: &[Operand], total: Option<(Total, Area)>) -> Outcome {
+    let shape = total.map_or(pairs[0].shape(), |(_, values)| values.shape());
+    let mut conditions = Vec::new();
+    for pair in pairs.chunks(2) {
+        let [range, criterion] = pair else { return Err(ErrorKind::Syntax.into()) };
+        let area = range.area()?;
+        if area.shape() != shape {
+            return Err(ErrorKind::Value.into());
+        }
+        engine.read(area)?;
+        conditions.push(Condition { area, criterion: Criterion::new(criterion.value_at(0, 0)) });
+    }
+    if let ([condition], None) = (&conditions[..], total)
+        && let Some(count) = count_without_scanning(engine, condition)?
+    {
+        return Ok(count.into());
+    }
+
+    let compute = |engine: &mut Engine| match total {
+        Some((total, values)) => Ok(total.of(&summarize_matches(engine, &conditions, values)?)?.into()),
+        None => count_matches(engine, &conditions),
+    };
+    let candidates = narrowest(&conditions, &engine.grid).map_or(shape.cells(), |(_, rows)| rows.len());
+    if candidates < SHARED_CANDIDATES_MIN {
+        return compute(engine);
+    }
+    let keys = pairs.chunks(2).map(|pair| Key::new(pair[1].value_at(0, 0)));
+    let key = CacheKey::Criteria {
+        total,
+        conditions: conditions.iter().map(|condition| condition.area).zip(keys).collect(),
+    };
+    engine.cached(key, compute)
+}
+
+fn count_without_scanning(engine: &mut Engine, condition: &Condition) -> Outcome<Option<usize>> {
+    let Criterion::Ordered(operator, Value::Number(bound)) = condition.criterion else {
+        return Ok(condition.indexed_rows(&engine.grid).map(<[u32]>::len));
+    };
+    // Sorting pays off only for a range that is searched repeatedly, as when each row counts its rank.
+    if condition.area.shape().rows < INDEXED_ROWS_MIN || !engine.cache.is_popular(condition.area) {
+        return Ok(None);
+    }
+    let sorted = match Sorted::new(engine, &[Operand::Reference(condition.area)]) {
+        Err(Stop::Error(error)) if !error.is_fatal() => return Ok(None),
+        sorted => sorted?,
+    };
+    let equal = sorted.positions(bound);
+    let counts = [
+        (Ordering::Less, equal.start),
+        (Ordering::Equal, equal.len()),
+        (Ordering::Greater, sorted.len() - equal.end),
+    ];
+    Ok(Some(counts.iter().filter(|(order, _)| operator.accepts(*order)).map(|(_, count)| count).sum()))
+}
+
+/// Returns the shape of the ranges, in which the last stored row is below all of their data.
+fn used_shape(engine: &Engine, conditions: &[Condition]) -> Shape {
+    conditions.iter().map(|condition| engine.grid.shape(condition.area)).fold(Shape::SINGLE, Shape::broadcast)
+}
+
+fn count_matches(engine: &mut Engine, conditions: &[Condition]) -> Outcome {
+    let shape = used_shape(engine, conditions);
+    let mut count = 0;
+    for col in 0..shape.cols {
+        let rows = matching_rows(engine, conditions, shape, col)?;
+        count += rows.into_iter().map(|row| shape.repetitions(row as usize)).sum::<usize>();
+    }
+    Ok(count.into())
+}
+
+/// Summarizes the values beside the matching cells. Other values are not calculated, so a formula can be in
+/// the column that it sums.
+fn summarize_matches(engine: &mut Engine, conditions: &[Condition], values: Area) -> Outcome<Summary> {
+    engine.watch(values);
+    let is_current = engine.is_current(values);
+    let shape = used_shape(engine, conditions).broadcast(engine.grid.shape(values));
+    let mut summary = Summary::default();
+    for col in 0..shape.cols {
+        let rows = matching_rows(engine, conditions, shape, col)?;
+        engine.frame.charge(rows.len())?;
+        for row in rows {
+            let at = values.cell(row as usize, col);
+            if !is_current {
+                engine.make_current(at.into())?;
+            }
+            summary.add(row, engine.grid.get(at), 1);
+        }
+    }
+    Ok(summary)
+}
+
+/// Returns the offsets of the stored rows that satisfy all conditions in one column of their ranges.
+fn matching_rows(
+    engine: &mut Engine,
+    conditions: &[Condition],
+    shape: Shape,
+    col: usize,
+) -> Outcome<Vec<u32>> {
+    let indexed = narrowest(conditions, &engine.grid);
+    let mut rows: Vec<u32> = match indexed {
+        Some((position, rows)) => rows.iter().map(|row| row - conditions[position].area.top).collect(),
+        None => (0..shape.stored_rows as u32).collect(),
+    };
+    for (position, Condition { area, criterion }) in conditions.iter().enumerate() {
+        if indexed.is_some_and(|(satisfied, _)| satisfied == position) {
+            continue;
+        }
+        let column = engine.grid.column(area.sheet, area.left + col as u32);
+        let mut steps = 1;
+        rows.retain(|row| {
+            let value = column.get(area.top + row);
+            steps += criterion.steps(value);
+            engine.frame.can_afford(steps) && criterion.matches(value)
+        });
+        engine.frame.charge(steps)?;
+    }
+    Ok(rows)
+}

@@ -1,0 +1,367 @@
+//! Functions that search a row or column.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use super::definition::{Function, scalar};
+use crate::engine::Engine;
+use crate::eval::{Call, Operand, Outcome};
+use crate::grid::{Area, Grid, INDEXED_ROWS_MIN, Matching};
+use crate::syntax::Returns;
+use crate::value::{Array, ErrorKind, Key, Pattern, Shape, Value, compare};
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    scalar("VLOOKUP", 3..=4, |call| table_lookup(call, Direction::Down)).ranges(&[1]),
+    scalar("HLOOKUP", 3..=4, |call| table_lookup(call, Direction::Right)).ranges(&[1]),
+    scalar("LOOKUP", 2..=3, lookup).scalars(&[0]),
+    scalar("MATCH", 2..=3, match_position).ranges(&[1]),
+    scalar("XMATCH", 2..=4, |call| Ok((modern_search(call, 2)?.ok_or(ErrorKind::NotAvailable)? + 1).into()))
+        .ranges(&[1]),
+    scalar("XLOOKUP", 3..=6, xlookup).ranges(&[1, 2, 3]).returning(Returns::Part),
+];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Direction {
+    Down,
+    Right,
+}
+
+impl Direction {
+    /// Returns the direction of a shape's longer side.
+    fn along(shape: Shape) -> Direction {
+        if shape.rows >= shape.cols { Direction::Down } else { Direction::Right }
+    }
+
+    /// Converts offsets along and across this direction to a row and a column, or the reverse.
+    fn orient<T>(self, along: T, across: T) -> (T, T) {
+        if self == Direction::Down { (along, across) } else { (across, along) }
+    }
+}
+
+enum Source {
+    Cells(Area),
+    Array(Arc<Array>),
+}
+
+/// The first column or row of a table.
+struct Vector {
+    source: Source,
+    direction: Direction,
+    len: usize,
+    /// The number of leading elements that can differ. The rest equal the last of them.
+    distinct_len: usize,
+}
+
+impl Vector {
+    fn read(engine: &mut Engine, table: &Operand, direction: Direction) -> Outcome<Vector> {
+        let (shape, source) = match table.checked()? {
+            Operand::Reference(area) => {
+                let area = match direction {
+                    Direction::Down => Area { right: area.left, ..*area },
+                    Direction::Right => Area { bottom: area.top, ..*area },
+                };
+                engine.read(area)?;
+                (engine.grid.shape(area), Source::Cells(area))
+            }
+            Operand::Array(array) => (array.shape, Source::Array(array.clone())),
+            other => (other.shape(), Source::Array(engine.array(other)?)),
+        };
+        let (len, _) = direction.orient(shape.rows, shape.cols);
+        let (distinct_len, _) = direction.orient(shape.stored_rows, shape.cols);
+        Ok(Vector { source, direction, len, distinct_len })
+    }
+
+    /// Reads a single row or column. Fails with `error` for a table.
+    fn read_list(engine: &mut Engine, list: &Operand, error: ErrorKind) -> Outcome<Vector> {
+        let shape = list.shape();
+        if shape.rows > 1 && shape.cols > 1 {
+            return Err(error.into());
+        }
+        Vector::read(engine, list, Direction::along(shape))
+    }
+
+    fn get<'a>(&'a self, grid: &'a Grid, position: usize) -> &'a Value {
+        let (row, col) = self.direction.orient(position, 0);
+        match &self.source {
+            Source::Cells(area) => grid.get(area.cell(row, col)),
+            Source::Array(array) => array.get(row, col),
+        }
+    }
+
+    /// Returns the positions that a linear search must visit.
+    fn positions(&self, is_backward: bool) -> impl Iterator<Item = usize> {
+        (0..self.distinct_len).map(move |step| match (is_backward, step) {
+            (false, _) => step,
+            (true, 0) => self.len - 1,
+            (true, _) => self.distinct_len - 1 - step,
+        })
+    }
+
+    fn find_equal(&self, engine: &mut Engine, wanted: &Value, is_backward: bool) -> Outcome<Option<usize>> {
+        let key = Key::new(wanted);
+        let is_long_column = self.direction == Direction::Down && self.len >= INDEXED_ROWS_MIN;
+        match &self.source {
+            Source::Cells(area) if is_long_column && !wanted.is_empty() => {
+                let rows = engine.grid.column(area.sheet, area.left).find(&key, Matching::Exact, area.rows());
+                let row = if is_backward { rows.last() } else { rows.first() };
+                Ok(row.map(|row| (row - area.top) as usize))
+            }
+            Source::Array(array) if is_long_column && !is_backward => Ok(array.find_in_first_column(&key)),
+            _ => self.scan(engine, is_backward, Value::steps, |value| key.matches(value)),
+        }
+    }
+
+    fn find_with_wildcards(
+        &self,
+        engine: &mut Engine,
+        wanted: &Value,
+        is_backward: bool,
+    ) -> Outcome<Option<usize>> {
+        let Some(pattern) = Pattern::in_value(wanted) else {
+            return self.find_equal(engine, wanted, is_backward);
+        };
+        self.scan(
+            engine,
+            is_backward,
+            |value| pattern.steps(value.text_bytes()),
+            |value| pattern.matches(value),
+        )
+    }
+
+    fn scan(
+        &self,
+        engine: &mut Engine,
+        is_backward: bool,
+        steps: impl Fn(&Value) -> usize,
+        is_match: impl Fn(&Value) -> bool,
+    ) -> Outcome<Option<usize>> {
+        for position in self.positions(is_backward) {
+            let value = self.get(&engine.grid, position);
+            engine.frame.charge(steps(value))?;
+            if is_match(value) {
+                return Ok(Some(position));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Finds the closest value of the same type on one side, in any order.
+    fn find_nearest(
+        &self,
+        engine: &mut Engine,
+        wanted: &Value,
+        side: Ordering,
+        is_backward: bool,
+    ) -> Outcome<Option<usize>> {
+        let mut best: Option<(usize, &Value)> = None;
+        for position in self.positions(is_backward) {
+            let value = self.get(&engine.grid, position);
+            engine.frame.charge(2 * value.steps())?;
+            let is_candidate = value.has_type_of(wanted) && compare(value, wanted) == side;
+            if is_candidate && best.is_none_or(|(_, best)| compare(best, value) == side) {
+                best = Some((position, value));
+            }
+        }
+        Ok(best.map(|(position, _)| position))
+    }
+
+    /// Returns the first position in a range that has a value of the same type.
+    fn next_comparable(
+        &self,
+        engine: &mut Engine,
+        wanted: &Value,
+        start: usize,
+        end: usize,
+    ) -> Outcome<Option<usize>> {
+        let end = end.min(self.distinct_len.max(start + 1));
+        let found = (start..end).find(|position| self.get(&engine.grid, *position).has_type_of(wanted));
+        engine.frame.charge(2 + (found.unwrap_or(end) - start) / 2)?;
+        Ok(found)
+    }
+
+    /// Bisects a list that is sorted so that `before` is how earlier values compare with later ones. Values
+    /// of other types are skipped.
+    fn bisect(
+        &self,
+        engine: &mut Engine,
+        wanted: &Value,
+        before: Ordering,
+        stops_at_match: bool,
+    ) -> Outcome<Neighbors> {
+        let mut neighbors = Neighbors::default();
+        let mut start = 0;
+        let mut end = self.len;
+        while start < end {
+            let middle = (start + end - 1) / 2;
+            let Some(position) = self.next_comparable(engine, wanted, middle, end)? else {
+                end = middle;
+                continue;
+            };
+            let order = compare(self.get(&engine.grid, position), wanted);
+            if order.is_eq() {
+                neighbors.equal = Some(position);
+                if stops_at_match {
+                    break;
+                }
+            }
+            // Of several equal values, the search ends at the one that would come first in ascending order.
+            if order.then(Ordering::Greater) == before {
+                neighbors.before = Some(position);
+                start = position + 1;
+            } else {
+                neighbors.after = Some(position);
+                end = middle;
+            }
+        }
+        Ok(neighbors)
+    }
+
+    /// Finds the last value that is not greater, in an ascending list. For an unsorted list, the result
+    /// depends on which cells are probed, and these are the ones that Excel probes.
+    fn find_in_ascending(&self, engine: &mut Engine, wanted: &Value) -> Outcome<Option<usize>> {
+        let wanted = if wanted.is_empty() { &Value::Number(0.0) } else { wanted };
+        let neighbors = self.bisect(engine, wanted, Ordering::Less, true)?;
+        let Some(mut last) = neighbors.equal else { return Ok(neighbors.before) };
+        let key = Key::new(wanted);
+        while let Some(next) = self.next_comparable(engine, wanted, last + 1, self.len)?
+            && key.matches(self.get(&engine.grid, next))
+        {
+            last = next;
+        }
+        Ok(Some(last))
+    }
+
+    /// Finds the first equal value, or else the one before the first smaller value.
+    fn find_in_descending(&self, engine: &mut Engine, wanted: &Value) -> Outcome<Option<usize>> {
+        let mut found = None;
+        while let Some(next) =
+            self.next_comparable(engine, wanted, found.map_or(0, |last| last + 1), self.len)?
+        {
+            match compare(self.get(&engine.grid, next), wanted) {
+                Ordering::Less => break,
+                Ordering::Equal => return Ok(Some(next)),
+                Ordering::Greater => found = Some(next),
+            }
+        }
+        Ok(found)
+    }
+
+    /// Searches like `MATCH` with a match type of this sign.
+    fn classic_search(&self, engine: &mut Engine, wanted: &Value, match_type: Ordering) -> Outcome<usize> {
+        let found = match match_type {
+            Ordering::Greater => self.find_in_ascending(engine, wanted)?,
+            _ if wanted.is_empty() => self.find_equal(engine, &Value::Number(0.0), false)?,
+            Ordering::Equal => self.find_with_wildcards(engine, wanted, false)?,
+            Ordering::Less => self.find_in_descending(engine, wanted)?,
+        };
+        Ok(found.ok_or(ErrorKind::NotAvailable)?)
+    }
+}
+
+/// The positions around a value in a sorted list.
+#[derive(Default)]
+struct Neighbors {
+    before: Option<usize>,
+    equal: Option<usize>,
+    after: Option<usize>,
+}
+
+fn table_lookup(call: &mut Call<'_>, direction: Direction) -> Outcome {
+    let wanted = call.value(0).checked()?;
+    let table = call.arg(1).checked()?;
+    let offset = call.integer(2)? - 1;
+    let is_sorted = call.args.len() < 4 || call.bool(3)?;
+    let match_type = if is_sorted { Ordering::Greater } else { Ordering::Equal };
+    let position =
+        Vector::read(call.engine, table, direction)?.classic_search(call.engine, wanted, match_type)?;
+
+    let (row, col) = direction.orient(position, usize::try_from(offset).or(Err(ErrorKind::Value))?);
+    let cell = call.engine.part(table, row..row + 1, col..col + 1)?;
+    Ok(call.engine.first_value(&cell)?.into())
+}
+
+fn lookup(call: &mut Call<'_>) -> Outcome {
+    let wanted = call.value(0).checked()?;
+    let table = call.arg(1);
+    let mut direction = Direction::along(table.shape());
+    let position = Vector::read(call.engine, table, direction)?.classic_search(
+        call.engine,
+        wanted,
+        Ordering::Greater,
+    )?;
+
+    let results = if call.has(2) { call.arg(2).checked()? } else { table };
+    let shape = results.shape();
+    if shape.cells() > 1 {
+        direction = Direction::along(shape);
+    }
+    let (len, width) = direction.orient(shape.rows, shape.cols);
+    let (row, col) = direction.orient(position, width - 1);
+    match results {
+        _ if call.has(2) && width > 1 => Err(ErrorKind::NotAvailable.into()),
+        // A range of results is extended if it is too short.
+        Operand::Reference(area) => Ok(call.engine.read_cell(area.cell(row, col))?.into()),
+        _ if position >= len => Err(ErrorKind::NotAvailable.into()),
+        _ => Ok(results.element(row, col)),
+    }
+}
+
+fn match_position(call: &mut Call<'_>) -> Outcome {
+    let wanted = call.value(0).checked()?;
+    let match_type = if call.args.len() < 3 { 1.0 } else { call.number(2)? + 0.0 };
+    let list = Vector::read_list(call.engine, &call.args[1], ErrorKind::NotAvailable)?;
+    Ok((list.classic_search(call.engine, wanted, match_type.total_cmp(&0.0))? + 1).into())
+}
+
+/// Searches like `XMATCH`. `modes` is the position of the match mode, which the search mode follows.
+fn modern_search(call: &mut Call<'_>, modes: usize) -> Outcome<Option<usize>> {
+    let wanted = call.value(0).checked()?;
+    let match_mode = call.integer(modes)?;
+    let search_mode = call.integer_or(modes + 1, 1)?;
+    let engine = &mut *call.engine;
+    let list = Vector::read_list(engine, &call.args[1], ErrorKind::Value)?;
+    let is_backward = search_mode < 0;
+    let side = match_mode.cmp(&0);
+    match (match_mode, search_mode.abs()) {
+        (-1..=1, 1) => match list.find_equal(engine, wanted, is_backward)? {
+            None if side.is_ne() => list.find_nearest(engine, wanted, side, is_backward),
+            found => Ok(found),
+        },
+        (-1..=1, 2) => {
+            let before = if is_backward { Ordering::Greater } else { Ordering::Less };
+            let neighbors = list.bisect(engine, wanted, before, false)?;
+            let nearest = if side == before { neighbors.before } else { neighbors.after };
+            Ok(neighbors.equal.or(nearest.filter(|_| side.is_ne())))
+        }
+        (2, 1) => list.find_with_wildcards(engine, wanted, is_backward),
+        (3, 1) => {
+            let matches =
+                engine.call_by_name("regextest", vec![call.args[1].clone(), wanted.clone().into()])?;
+            Vector::read(engine, &matches, list.direction)?.find_equal(
+                engine,
+                &Value::Bool(true),
+                is_backward,
+            )
+        }
+        _ => Err(ErrorKind::Value.into()),
+    }
+}
+
+fn xlookup(call: &mut Call<'_>) -> Outcome {
+    let list = call.arg(1).checked()?.shape();
+    let results = call.arg(2).checked()?;
+    let Shape { rows, cols, .. } = results.shape();
+    let (direction, width) = match list {
+        Shape { cols: 1, .. } if list.rows == rows => (Direction::Down, cols),
+        Shape { rows: 1, .. } if list.cols == cols => (Direction::Right, rows),
+        _ => return Err(ErrorKind::Value.into()),
+    };
+    match modern_search(call, 4)? {
+        Some(position) => {
+            let (rows, cols) = direction.orient(position..position + 1, 0..width);
+            call.engine.part(results, rows, cols)
+        }
+        None if call.has(3) => Ok(call.arg(3).clone()),
+        None => Err(ErrorKind::NotAvailable.into()),
+    }
+}

@@ -1,0 +1,153 @@
+//! `FILTER`, `UNIQUE`, `SORT` and `SORTBY`.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use foldhash::HashMap;
+
+use super::arrays::Lines;
+use super::definition::{Function, MANY, array};
+use crate::engine::Engine;
+use crate::eval::{Call, Outcome};
+use crate::limits::STEPS_PER_READ;
+use crate::value::{Array, ErrorKind, Key, Shape, Value, compare};
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    array("FILTER", 2..=3, filter),
+    array("UNIQUE", 1..=3, unique).ranges(&[0]),
+    array("SORT", 1..=4, sort).scalars(&[3]),
+    array("SORTBY", 2..=MANY, sort_by),
+];
+
+/// Returns the lines of a table for which a list has one value each.
+fn lines_of(table: Shape, list: Shape) -> Result<Lines, ErrorKind> {
+    let fits = |lines: &Lines| lines.length(list) == 1 && lines.count(list) == lines.count(table);
+    [Lines::Rows, Lines::Columns].into_iter().find(fits).ok_or(ErrorKind::Value)
+}
+
+fn filter(call: &mut Call<'_>) -> Outcome {
+    let table = call.array(0)?;
+    let conditions = call.array(1)?;
+    let lines = lines_of(table.shape, conditions.shape)?;
+    let mut kept = Vec::new();
+    for (line, (condition, times)) in conditions.runs().enumerate() {
+        if condition.to_bool()? {
+            kept.extend(line..line + times);
+        }
+    }
+    if kept.is_empty() && call.has(2) {
+        return call.engine.dereference(call.args[2].clone());
+    }
+    lines.select(call.engine, &table, &kept)
+}
+
+fn unique(call: &mut Call<'_>) -> Outcome {
+    let table = call.array(0)?;
+    let lines = Lines::columns_if(call.bool(1)?);
+    let exactly_once = call.bool(2)?;
+    let (count, length) = lines.orient(table.shape.stored_rows, table.shape.cols);
+    call.engine.frame.allocate(table.bytes * 3)?;
+    call.engine.frame.charge(count * length * STEPS_PER_READ)?;
+
+    // The first line with each content, and how often that content occurs.
+    let mut groups: HashMap<Vec<Key>, (usize, usize)> = HashMap::default();
+    for line in 0..count {
+        let content = (0..length).map(|position| Key::new(lines.get(&table, line, position))).collect();
+        let (_, occurrences) = groups.entry(content).or_insert((line, 0));
+        *occurrences += lines.repetitions(table.shape, line);
+    }
+    let groups = groups.into_values().filter(|(_, occurrences)| !exactly_once || *occurrences == 1);
+    let mut kept: Vec<usize> = groups.map(|(line, _)| line).collect();
+    kept.sort_unstable();
+    lines.select(call.engine, &table, &kept)
+}
+
+/// The values to sort by: one position in each line of an array.
+struct SortKey {
+    array: Arc<Array>,
+    position: usize,
+    is_descending: bool,
+}
+
+impl SortKey {
+    fn compare(&self, lines: Lines, one: usize, other: usize) -> Ordering {
+        let one = lines.get(&self.array, one, self.position);
+        let other = lines.get(&self.array, other, self.position);
+        // Empty cells come last in both directions.
+        if self.is_descending && !one.is_empty() && !other.is_empty() {
+            compare(other, one)
+        } else {
+            compare(one, other)
+        }
+    }
+}
+
+fn is_descending(engine: &Engine, order: &Value) -> Result<bool, ErrorKind> {
+    match engine.number(order)?.trunc() {
+        1.0 => Ok(false),
+        -1.0 => Ok(true),
+        _ => Err(ErrorKind::Value),
+    }
+}
+
+fn sort(call: &mut Call<'_>) -> Outcome {
+    let table = call.array(0)?;
+    let lines = Lines::columns_if(call.bool(3)?);
+    let mut list_or_one = |position| {
+        if call.has(position) {
+            call.array(position)
+        } else {
+            Ok(Arc::new(Array::single(Value::Number(1.0))))
+        }
+    };
+    let positions = list_or_one(1)?;
+    let orders = list_or_one(2)?;
+    if ![1, positions.shape.cells()].contains(&orders.shape.cells()) {
+        return Err(ErrorKind::Value.into());
+    }
+    let mut keys = Vec::new();
+    for (position, order) in positions.stored().iter().zip(orders.stored().iter().cycle()) {
+        let position = (call.engine.number(position)? as usize).checked_sub(1);
+        keys.push(SortKey {
+            array: table.clone(),
+            position: position
+                .filter(|position| *position < lines.length(table.shape))
+                .ok_or(ErrorKind::Value)?,
+            is_descending: is_descending(call.engine, order)?,
+        });
+    }
+    sort_lines(call.engine, &table, lines, &keys)
+}
+
+fn sort_by(call: &mut Call<'_>) -> Outcome {
+    let table = call.array(0)?;
+    let lines = lines_of(table.shape, call.arg(1).checked()?.shape())?;
+    let mut keys = Vec::new();
+    for position in (1..call.args.len()).step_by(2) {
+        let array = call.array(position)?;
+        let order = call.array(position + 1)?;
+        if lines_of(table.shape, array.shape)? != lines || order.shape.cells() > 1 {
+            return Err(ErrorKind::Value.into());
+        }
+        let is_descending = call.has(position + 1) && is_descending(call.engine, order.nth(0))?;
+        keys.push(SortKey { array, position: 0, is_descending });
+    }
+    sort_lines(call.engine, &table, lines, &keys)
+}
+
+fn sort_lines(engine: &mut Engine, table: &Array, lines: Lines, keys: &[SortKey]) -> Outcome {
+    for key in keys {
+        let values =
+            (0..lines.stored_count(key.array.shape)).map(|line| lines.get(&key.array, line, key.position));
+        // Comparing text takes much longer than comparing numbers.
+        engine.frame.charge_sort(values.map(|value| if value.text_bytes() > 0 { 8 } else { 2 }).sum())?;
+    }
+    let mut order: Vec<usize> = (0..lines.count(table.shape)).collect();
+    order.sort_by(|one, other| {
+        keys.iter()
+            .map(|key| key.compare(lines, *one, *other))
+            .find(|order| order.is_ne())
+            .unwrap_or(Ordering::Equal)
+    });
+    lines.select(engine, table, &order)
+}

@@ -1,0 +1,62 @@
+//! A hash index of a column. All lookups and criteria share it, whichever rows they cover.
+
+use foldhash::HashMap;
+
+use crate::value::{Key, Value};
+
+/// Ranges with fewer rows are scanned.
+pub(crate) const INDEXED_ROWS_MIN: usize = 32;
+
+/// The values that a key finds.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Matching {
+    /// Equal values of the same type.
+    Exact,
+    /// Equal numbers, and strings that spell them.
+    Numeric,
+}
+
+/// The rows of each value, in ascending order.
+pub(super) struct Index {
+    matching: Matching,
+    rows: HashMap<Key, Vec<u32>>,
+}
+
+impl Index {
+    pub(super) fn new<'v>(matching: Matching, cells: impl Iterator<Item = (u32, &'v Value)>) -> Index {
+        let mut index = Index { matching, rows: HashMap::default() };
+        for (row, value) in cells {
+            index.insert(row, value);
+        }
+        index
+    }
+
+    pub(super) fn rows(&self, key: &Key) -> &[u32] {
+        self.rows.get(key).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn insert(&mut self, row: u32, value: &Value) {
+        let Some(key) = self.key(value) else { return };
+        let rows = self.rows.entry(key).or_default();
+        rows.insert(rows.partition_point(|other| *other < row), row);
+    }
+
+    pub(super) fn remove(&mut self, row: u32, value: &Value) {
+        let Some(key) = self.key(value) else { return };
+        let Some(rows) = self.rows.get_mut(&key) else { return };
+        if let Ok(position) = rows.binary_search(&row) {
+            rows.remove(position);
+        }
+        if rows.is_empty() {
+            self.rows.remove(&key);
+        }
+    }
+
+    fn key(&self, value: &Value) -> Option<Key> {
+        match (self.matching, value) {
+            (_, Value::Empty | Value::Error(_)) => None,
+            (Matching::Exact, _) | (_, Value::Number(_)) => Some(Key::new(value)),
+            (Matching::Numeric, _) => Key::of_numeric_text(value),
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Laws that hold for all formulas, checked on generated ones.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use rustidocs_formula::Address;
+use rustidocs_runtime::testing::test_seeds;
+
+use crate::generator::{COLUMNS, Generator, ROWS, Split};
+use crate::sheet::{Sheet, at, with_large_stack};
+
+type Cells = BTreeMap<Address, String>;
+
+/// The number of formulas or edits for each set of data.
+const CASES_PER_SHEET: usize = 100;
+
+/// Returns a generator for each sheet to test, and the sheet's data.
+fn random_sheets(seeds: Range<u64>) -> impl Iterator<Item = (Generator, Cells)> {
+    seeds.map(|seed| {
+        println!("seed {seed}");
+        let mut generator = Generator::new(seed);
+        let addresses = (0..ROWS).flat_map(|row| (0..COLUMNS).map(move |col| Address { sheet: 0, row, col }));
+        let cells = addresses.map(|at| (at, generator.cell(at.col))).collect();
+        (generator, cells)
+    })
+}
+
+fn load(cells: &Cells) -> Sheet {
+    let mut sheet = Sheet::new(&[]);
+    for (at, typed) in cells {
+        sheet.enter(*at, typed);
+    }
+    sheet
+}
+
+fn edit_data(generator: &mut Generator, cells: &mut Cells, sheet: &mut Sheet) {
+    let at = Address { sheet: 0, row: generator.below(ROWS), col: generator.below(COLUMNS) };
+    cells.insert(at, generator.cell(at.col));
+    sheet.enter(at, &cells[&at]);
+}
+
+#[test]
+fn naming_or_moving_a_part_does_not_change_the_result() {
+    let mut differences = Vec::new();
+    let mut errors = 0;
+    let seeds = test_seeds(10, 1_000);
+    for (mut generator, cells) in random_sheets(seeds.clone()) {
+        let mut sheet = load(&cells);
+        for _ in 0..CASES_PER_SHEET {
+            let Split { outer, part, can_move_to_cell } = generator.formula();
+            let named = outer.replace('§', "part_");
+            let mut variants =
+                vec![format!("LET(part_,{part},{named})"), format!("LAMBDA(part_,{named})({part})")];
+            if can_move_to_cell {
+                sheet.enter(at("AA1"), &format!("={part}"));
+                variants.push(outer.replace('§', "AA1#"));
+            }
+
+            let expected = sheet.evaluate(&outer.replace('§', &format!("({part})")));
+            assert_ne!(expected, "#ERROR!", "{outer} with {part}");
+            errors += usize::from(expected.starts_with('#'));
+            for variant in variants {
+                let actual = sheet.evaluate(&variant);
+                if actual != expected {
+                    differences.push(format!("{variant} with {part}: {actual:.80}, expected {expected:.80}"));
+                }
+            }
+        }
+    }
+    assert!(differences.is_empty(), "{} differences:\n{}", differences.len(), differences.join("\n"));
+    assert!(errors * 2 < seeds.count() * CASES_PER_SHEET, "{errors} formulas returned errors");
+}
+
+#[test]
+fn indexes_and_totals_follow_edits() {
+    for (mut generator, mut cells) in random_sheets(test_seeds(3, 100)) {
+        for row in 0..CASES_PER_SHEET as u32 {
+            cells.insert(Address { row, ..at("P1") }, format!("={}", generator.indexable()));
+        }
+        let mut sheet = load(&cells);
+        for _ in 0..CASES_PER_SHEET {
+            sheet.calculate();
+            edit_data(&mut generator, &mut cells, &mut sheet);
+        }
+        assert_matches_fresh_calculation(&mut sheet, &cells);
+    }
+}
+
+/// Only columns have indexes and partial totals, so the same data in rows is scanned.
+#[test]
+fn indexed_results_equal_scanned_ones() {
+    let formulas = [
+        "MATCH(wanted,keys,0)",
+        "XMATCH(wanted,keys,0,-1)",
+        "XLOOKUP(wanted,keys,amounts,,-1)",
+        "MATCH(wanted,keys&\"\",0)",
+        "COUNTIF(keys,wanted)",
+        "COUNTIF(keys,\">\"&wanted)",
+        "COUNTIF(keys,\"<=\"&wanted)",
+        "COUNTIFS(keys,wanted,amounts,INDEX(amounts,1))",
+        "SUMIF(keys,wanted,amounts)",
+        "MAXIFS(amounts,amounts,\"<>2\",keys,\"=\"&wanted)",
+        "HSTACK(SUM(keys),COUNT(keys),COUNTA(keys),MIN(keys),MAX(keys))",
+    ];
+    for (mut generator, cells) in random_sheets(test_seeds(10, 500)) {
+        let mut sheet = load(&cells);
+        for (at, typed) in &cells {
+            sheet.enter(Address { sheet: 0, row: 200 + at.col, col: at.row }, typed);
+        }
+        for formula in formulas {
+            let first = generator.below(40);
+            let length = ROWS - first - generator.below(40);
+            let [keys, amounts] = [(); 2].map(|()| generator.below(COLUMNS));
+            let column = |col| format!("OFFSET(A1,{first},{col},{length},1)");
+            let row = |col| format!("OFFSET(A201,{col},{first},1,{length})");
+            let with = |keys, amounts| format!("LET(wanted,A1:F20,keys,{keys},amounts,{amounts},{formula})");
+
+            let indexed = with(column(keys), column(amounts));
+            assert_eq!(sheet.evaluate(&indexed), sheet.evaluate(&with(row(keys), row(amounts))), "{indexed}");
+        }
+    }
+}
+
+#[test]
+fn incremental_results_equal_fresh_ones() {
+    with_large_stack(|| {
+        for (mut generator, mut cells) in random_sheets(test_seeds(5, 1_000)) {
+            let mut sheet = load(&cells);
+            for _ in 0..CASES_PER_SHEET {
+                let (row, col, typed) = generator.edit();
+                let at = Address { sheet: 0, row, col };
+                sheet.enter(at, &typed);
+                cells.insert(at, typed);
+                // Replicas receive edits in different batches.
+                if generator.below(3) > 0 {
+                    assert_matches_fresh_calculation(&mut sheet, &cells);
+                }
+            }
+        }
+    });
+}
+
+fn assert_matches_fresh_calculation(sheet: &mut Sheet, cells: &Cells) {
+    let mut fresh = load(cells);
+    fresh.calculate();
+    sheet.calculate();
+    if sheet.reported == fresh.reported {
+        return;
+    }
+    for (at, typed) in cells.iter().filter(|(at, typed)| at.col >= COLUMNS && !typed.is_empty()) {
+        let name = rustidocs_sheet::grid::address::cell_name(at.row as usize, at.col as usize);
+        println!("{name} {typed}: {:?}, fresh {:?}", sheet.reported.get(at), fresh.reported.get(at));
+    }
+    panic!("the values depend on the order of the edits");
+}

@@ -1,0 +1,10 @@
+//! Tests the engine through its public interface. The tables of single formulas are in
+//! `shared/calc/src/cases`.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod budget;
+mod generator;
+mod laws;
+mod recalculation;
+mod results;
+mod sheet;
