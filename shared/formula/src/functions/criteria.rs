@@ -114,6 +114,8 @@ fn parse_operand(text: &str) -> Value {
     }
     let value = Value::from(text);
     parse_number(text.trim_start(), None)
+        // Cells accept negative durations, such as -1:30.
+        .or_else(|| Some(-parse_number(text.strip_prefix('-').filter(|time| time.contains(':'))?, None)?))
         .map(Value::from)
         .or_else(|| value.to_bool().ok().map(Value::Bool))
         .or_else(|| ErrorKind::from_code(text).map(Value::Error))

@@ -135,9 +135,8 @@ pub(crate) fn parse_date_time(text: &str, year: Option<i32>) -> Option<f64> {
     Some(parse_date(&text[..separator], year)? + parse_time(&text[separator + 1..])?)
 }
 
-/// Parses `14:30`, `9:5:30.25`, `37:30`, `-1:30` or `3 PM`.
+/// Parses `14:30`, `9:5:30.25`, `37:30` or `3 PM`.
 fn parse_time(text: &str) -> Option<f64> {
-    let (sign, text) = split_sign(text);
     let (clock, suffix) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let parts: Vec<f64> = clock.split(':').map(|part| parse_digits(part.trim())).collect::<Option<_>>()?;
     let (hours, minutes, seconds) = match parts[..] {
@@ -158,7 +157,7 @@ fn parse_time(text: &str) -> Option<f64> {
         "pm" if hours <= 12.0 => hours % 12.0 + 12.0,
         _ => return None,
     };
-    Some(sign.unwrap_or(1.0) * (hours * 3600.0 + minutes * 60.0 + seconds) / 86_400.0)
+    Some((hours * 3600.0 + minutes * 60.0 + seconds) / 86_400.0)
 }
 
 /// Puts the parts of a date into an unambiguous order, and reads the result like cell input.
