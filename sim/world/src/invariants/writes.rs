@@ -19,6 +19,7 @@ use shared::resp::Value;
 use tokio::task::{JoinHandle, spawn_local};
 use tokio::time::{sleep, timeout};
 
+use crate::plan::SimFault;
 use crate::router::{RequestOutcome, Router};
 use crate::service;
 use crate::trace;
@@ -194,6 +195,16 @@ impl Ledger {
         replies.is_ok_and(|replies| replies.iter().all(|reply| *reply == Value::Int(0)))
     }
 
+    /// Results are kept for a day, as measured by their node's clock.
+    fn can_results_expire(&self) -> bool {
+        const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
+        self.world
+            .plan
+            .faults
+            .iter()
+            .any(|planned| matches!(planned.fault, SimFault::Clock(_, ms) if ms.abs() >= DAY_MS))
+    }
+
     fn compare(&self, text: &str, results: &str) -> Result<(), String> {
         let mut expected_bytes = 0;
         let mut increments = 0;
@@ -212,7 +223,8 @@ impl Ledger {
                 }
 
                 let answers = results.matches(&word).count();
-                if client == "stream" && answers != positions.len() {
+                let has_expired = answers == 0 && self.can_results_expire();
+                if client == "stream" && answers != positions.len() && !has_expired {
                     return Err(format!("{word} has {answers} results"));
                 }
                 increments += usize::from(client.starts_with("http")) * positions.len();
