@@ -4,6 +4,7 @@
 //! # Layout
 //!
 //! - `receiver`: subscribes to the channels, and routes requests by document. `request`: a single request.
+//! - `redelivery`: recognizes a message that may have arrived twice.
 //! - `claims`: decides which service handles a request. `relay`: forwards or executes a document's requests.
 //! - `session`: applies a document's stream of edits, and publishes its events.
 //! - `listeners`: finds the documents that have subscribers.
@@ -11,6 +12,7 @@
 mod claims;
 mod listeners;
 mod receiver;
+mod redelivery;
 mod relay;
 mod request;
 mod session;

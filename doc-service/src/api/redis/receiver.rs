@@ -13,6 +13,7 @@ use shared::names::{CONTROL_CHANNEL, DocumentId};
 use tokio::sync::{Semaphore, mpsc};
 
 use super::claims::{Received, digest};
+use super::redelivery::RecentMessages;
 use super::request::{Request, publish_answers};
 use super::{Context, relay};
 use crate::api::control::handler;
@@ -63,6 +64,7 @@ struct Receiver<'a> {
     context: &'a Arc<Context>,
     /// The relay for each document. `None` is for the requests that name no document.
     relays: BTreeMap<Option<DocumentId>, RelayHandle>,
+    recent: RecentMessages,
     budget: Arc<Semaphore>,
 }
 
@@ -92,9 +94,11 @@ impl Subscriptions {
 /// busy with a script, subscribes again.
 pub(super) async fn run(context: &Arc<Context>, mut subscriptions: Subscriptions) -> Infallible {
     let budget = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
-    let mut receiver = Receiver { context, relays: BTreeMap::new(), budget };
+    let mut receiver =
+        Receiver { context, relays: BTreeMap::new(), recent: RecentMessages::default(), budget };
     loop {
         receiver.receive_all(subscriptions).await;
+        receiver.recent.record_interruption();
         subscriptions = resubscribe(&context.client).await;
         receiver.reload_settings();
     }
@@ -126,6 +130,7 @@ impl Receiver<'_> {
                     ticks.push_back(ticked_at);
                     ticks.drain(..ticks.len().saturating_sub(DELIVERY_TICKS_MAX));
                     self.retire_idle_relays();
+                    self.recent.expire(ticked_at);
                     continue;
                 }
                 event = control.next() => event,
@@ -141,6 +146,7 @@ impl Receiver<'_> {
                 }
                 Some(SubscriptionEvent::Lost) => {
                     tracing::warn!("the subscription was interrupted; published requests may be lost");
+                    self.recent.record_interruption();
                 }
                 Some(SubscriptionEvent::Resumed) => self.reload_settings(),
                 None => return,
@@ -167,11 +173,17 @@ impl Receiver<'_> {
         };
         let Some(request) = request else { return };
 
-        if let Some(request) = self.enqueue(request, digest(channel, payload), payload.len(), not_before) {
-            // Another service may have room for it.
-            let problem = Problem::unconfirmed("too many requests are waiting");
-            Box::pin(publish_answers(&self.context.client, vec![request.rejection(problem)])).await;
-        }
+        let digest = digest(channel, payload);
+        let is_repeatable = matches!(&request, Request::Control(request) if request.is_repeatable());
+        let (request, why) = if is_repeatable || self.recent.admit(digest, Instant::now()) {
+            let Some(request) = self.enqueue(request, digest, payload.len(), not_before) else { return };
+            (request, "too many requests are waiting")
+        } else {
+            (request, "the same message arrived just before a reconnect, so this may be a duplicate")
+        };
+        // Another service may still handle it.
+        let rejection = request.rejection(Problem::unconfirmed(why));
+        Box::pin(publish_answers(&self.context.client, vec![rejection])).await;
     }
 
     /// Passes a request to its relay. Returns the request if there is no room for it.
