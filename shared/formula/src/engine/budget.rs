@@ -35,7 +35,7 @@ impl Usage {
     }
 }
 
-/// What the workbook has used, and which formulas are excluded.
+/// The workbook's resource usage and its excluded formulas.
 #[derive(Default)]
 pub(super) struct Budget {
     /// The cost of all current results, including those of earlier calculations.

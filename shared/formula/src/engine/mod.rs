@@ -39,7 +39,7 @@ use crate::value::{ErrorKind, Value};
 use budget::{Budget, Usage};
 use graph::Graph;
 
-/// What a cell contains.
+/// The content of a cell.
 #[derive(Debug, Clone)]
 pub enum Content<'a> {
     /// A constant, or nothing.

@@ -25,7 +25,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     array("WRAPCOLS", 2..=3, |call| wrap(call, Lines::Columns)).ranges(&[0]),
 ];
 
-/// Whether a function treats an array as a list of rows or of columns.
+/// The axis along which a function processes an array.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Lines {
     Rows,

@@ -19,7 +19,7 @@ pub(super) struct Function {
     pub(super) body: Body,
 }
 
-/// How a function gets its arguments.
+/// A function's implementation and evaluation strategy.
 #[derive(Clone, Copy)]
 pub(crate) enum Body {
     /// All arguments are evaluated first.

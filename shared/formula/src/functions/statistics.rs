@@ -169,7 +169,7 @@ fn frequency(call: &mut Call<'_>) -> Outcome {
     call.engine.build_array(Shape::new(counts.len(), 1), |_, row, _| Ok(counts[row].into()))
 }
 
-/// Whether the smallest and largest numbers are at 0% and 100%.
+/// The percentile method. The inclusive one puts the extremes at 0% and 100%.
 #[derive(Clone, Copy)]
 enum Ends {
     Included,

@@ -96,7 +96,7 @@ impl RelativeArea {
     }
 }
 
-/// Whether caching an expression can pay off. An expression has the highest level of any of its parts.
+/// The benefit of caching an expression. An expression has the highest level of any of its parts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Sharing {
     TooCheap,

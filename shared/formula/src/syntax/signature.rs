@@ -24,7 +24,7 @@ pub(crate) struct Signature {
     pub(crate) is_subtotal: bool,
 }
 
-/// What one call can return.
+/// The result shape of a single call.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Returns {
     Value,
