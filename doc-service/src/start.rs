@@ -148,7 +148,12 @@ pub async fn run_until(
             settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
         }
     }
-    let requests = redis::Subscriptions::open(&service.client).await?;
+    let requests = tokio::select! {
+        biased;
+        signal = &mut stop => return stopped_early(signal),
+        never = &mut recovering => match never {},
+        requests = Box::pin(subscribe(&service.client, machine)) => requests?,
+    };
     // Other problems are transient.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =
         service.health.check_settings().await
@@ -426,6 +431,23 @@ async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<
     }
     clock::compare_with(&client.config(), &nodes(&client)).await;
     Ok(client)
+}
+
+/// Subscribes to the requests of Redis clients. A machine keeps trying, because exiting would also stop its
+/// nodes, which the other machines and `recover` need.
+async fn subscribe(
+    client: &Client,
+    machine: Option<&LocalMachine>,
+) -> Result<redis::Subscriptions, ClientError> {
+    loop {
+        match redis::Subscriptions::open(client).await {
+            Err(error @ ClientError::Deadline(_)) if machine.is_some() => tracing::warn!(
+                %error,
+                "waiting for the other machines; if they are lost, run `rustidocs-server recover`"
+            ),
+            result => return result,
+        }
+    }
 }
 
 fn nodes(client: &Client) -> Vec<Address> {

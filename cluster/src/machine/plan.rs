@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use shared::limits::{MACHINES_FOR_FAILOVER, SHARD_COPIES};
+use shared::limits::{MACHINES_FOR_FAILOVER, SAVED_COPIES_MIN, SHARD_COPIES};
 use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
@@ -225,7 +225,8 @@ impl<'p> Layout<'p> {
     /// Finds a replica for a primary that has none, if necessary from a primary that has two. Without a
     /// replica, a primary can neither save nor migrate slots, so no node would ever become spare.
     fn plan_replica_loan(&self) -> Option<LayoutStep> {
-        if self.machines.len() < SHARD_COPIES {
+        // A machine that joins while one of three is down knows of only two.
+        if self.machines.len() < SAVED_COPIES_MIN {
             return None;
         }
         let is_alone = |primary: &&Peer| !self.peers.iter().any(|peer| peer.primary == Some(primary.id));

@@ -172,6 +172,26 @@ fn edits_saved_during_maintenance_survive_the_loss_of_a_disk() {
 }
 
 #[test]
+fn replaced_disk_resumes_saving_while_the_third_machine_is_still_down() {
+    run_isolated(|| {
+        let (mut team, ids) = Deployment::with_documents();
+        team.stop(0);
+        team.wait_until_saving(1);
+        let [healthy, wiped] = if team.slots(1) > team.slots(2) { [1, 2] } else { [2, 1] };
+        team.power_off(wiped);
+        assert_eq!(team.request(healthy, "GET /healthz", None).status, 503);
+
+        fs::remove_dir_all(team.servers.data_dir(wiped)).unwrap();
+        team.servers.machines.reconnect(wiped);
+        team.services[usize::from(wiped)] = Some(team.servers.start(wiped, &team.join_command(healthy)));
+        team.wait_until_saving(healthy);
+        for id in &ids {
+            assert_eq!(team.append(healthy, id, "saved"), 200);
+        }
+    });
+}
+
+#[test]
 fn restored_machine_does_not_form_a_majority_with_an_outdated_one() {
     run_isolated(|| {
         let (mut team, ids) = Deployment::with_documents();
