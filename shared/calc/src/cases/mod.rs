@@ -129,7 +129,7 @@ fn common_formulas_return_correct_value_or_error() {
 
 #[test]
 fn known_engine_bugs_are_handled() {
-    check(include_str!("found.tsv"), 752);
+    check(include_str!("found.tsv"), 753);
 }
 
 #[test]

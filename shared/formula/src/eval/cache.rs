@@ -10,9 +10,9 @@ use foldhash::HashMap;
 use super::frame::require_within_limit;
 use super::{Operand, Outcome, catch};
 use crate::engine::Engine;
-use crate::grid::Area;
+use crate::grid::{Address, Area};
 use crate::limits::{CACHE_BYTES_MAX, STEPS_PER_READ, WORKBOOK_STEPS_MAX};
-use crate::value::{Key, Total};
+use crate::value::{Key, Summary, Total};
 
 /// The approximate size of an entry without its result.
 const ENTRY_BYTES: usize = 512;
@@ -29,8 +29,36 @@ pub(crate) enum CacheKey {
     Values(Area),
     /// A range's numbers in ascending order.
     SortedNumbers(Area),
+    /// A range's distinct numbers, strings and logical values in ascending order.
+    SortedValues(Area),
     /// A call to `SUMIFS` or a similar function.
     Criteria { total: Option<(Total, Area)>, conditions: Vec<(Area, Key)> },
+}
+
+/// Selects cells from ranges that grow by a row in each copy of a formula, such as `B$2:B9`. A range is given
+/// by its first cell.
+#[derive(PartialEq, Eq, Hash)]
+pub(crate) enum RunningTotal {
+    /// The rows that match criteria. Without `values`, they are only counted.
+    Criteria { values: Option<Address>, conditions: Vec<(Address, Key)> },
+    /// The cells that `SUBTOTAL` or `AGGREGATE` includes.
+    Subtotal { values: Address, skipped: Skipped },
+}
+
+/// The cells that `SUBTOTAL` or `AGGREGATE` leaves out.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Skipped {
+    pub(crate) rows: SkippedRows,
+    pub(crate) subtotals: bool,
+    pub(crate) errors: bool,
+}
+
+/// The rows that such a function leaves out.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum SkippedRows {
+    None,
+    Filtered,
+    FilteredOrHidden,
 }
 
 struct Entry {
@@ -43,6 +71,8 @@ struct Entry {
 #[derive(Default)]
 pub(crate) struct Cache {
     entries: HashMap<CacheKey, Arc<Entry>>,
+    /// The number of rows that each running total has reached, and their summary.
+    running_totals: HashMap<RunningTotal, (usize, Summary)>,
     searches: HashMap<Area, usize>,
     bytes: usize,
     /// The number of times the cache was cleared. A result is not stored if that happened while computing it.
@@ -53,6 +83,7 @@ pub(crate) struct Cache {
 impl Cache {
     pub(crate) fn clear(&mut self) {
         self.entries = HashMap::default();
+        self.running_totals = HashMap::default();
         self.searches = HashMap::default();
         self.bytes = 0;
         self.generation += 1;
@@ -72,14 +103,21 @@ impl Cache {
 
     fn insert(&mut self, key: CacheKey, entry: Arc<Entry>) {
         let bytes = entry.result.bytes().saturating_add(ENTRY_BYTES + size_of_val(&entry.reads[..]));
+        if self.reserve(bytes) {
+            self.entries.insert(key, entry);
+        }
+    }
+
+    /// Makes room for an entry. Returns false if it must not be stored.
+    fn reserve(&mut self, bytes: usize) -> bool {
         if bytes > CACHE_BYTES_MAX || self.is_disabled {
-            return;
+            return false;
         }
         if self.bytes + bytes > CACHE_BYTES_MAX {
             self.clear();
         }
         self.bytes += bytes;
-        self.entries.insert(key, entry);
+        true
     }
 }
 
@@ -103,6 +141,27 @@ impl Engine {
             self.frame.allocate(array.bytes)?;
         }
         Ok(entry.result.clone())
+    }
+
+    /// Summarizes the first `rows` rows, and continues where a shorter range has ended. `extend` adds the
+    /// rows from an offset on. It must add them one by one, so that rounding does not depend on where it
+    /// starts. The caller must watch the whole ranges.
+    pub(crate) fn running_total(
+        &mut self,
+        key: RunningTotal,
+        rows: usize,
+        extend: impl FnOnce(&mut Engine, usize, &mut Summary) -> Outcome<()>,
+    ) -> Outcome<Summary> {
+        let generation = self.cache.generation;
+        let earlier = self.cache.running_totals.get(&key).copied();
+        let (start, mut summary) = earlier.filter(|(done, _)| *done <= rows).unwrap_or_default();
+        if start < rows {
+            extend(self, start, &mut summary)?;
+        }
+        if generation == self.cache.generation && (earlier.is_some() || self.cache.reserve(ENTRY_BYTES)) {
+            self.cache.running_totals.insert(key, (rows, summary));
+        }
+        Ok(summary)
     }
 
     fn compute_entry(

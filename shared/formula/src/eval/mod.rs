@@ -5,11 +5,13 @@
 //! - `expression`: walks the syntax tree.
 //! - `operand`: intermediate results, and how they become values and arrays.
 //! - `operators`: arithmetic, comparison and the operators on references.
+//! - `compact`: conditions on long columns, without visiting each row.
 //! - `dispatch`: calls a function, and repeats the call over arrays. `call`: the function's arguments.
 //! - `frame`: the running formula's budget. `cache`: results that formulas share.
 
 mod cache;
 mod call;
+mod compact;
 mod dispatch;
 mod expression;
 mod frame;
@@ -18,7 +20,7 @@ mod operators;
 
 use std::sync::Arc;
 
-pub(crate) use cache::{Cache, CacheKey};
+pub(crate) use cache::{Cache, CacheKey, RunningTotal, Skipped, SkippedRows};
 pub(crate) use call::Call;
 pub(crate) use frame::Frame;
 pub(crate) use operand::{Closure, Operand, OperandArray};

@@ -181,21 +181,30 @@ impl Engine {
 
     /// Returns an operand's values, and counts the work of visiting each stored one.
     pub(crate) fn array(&mut self, operand: &Operand) -> Outcome<Arc<Array>> {
+        self.array_with_cost(operand, Array::steps)
+    }
+
+    /// Like [`Engine::array`], for a caller that does not visit each stored value.
+    pub(crate) fn array_with_cost(
+        &mut self,
+        operand: &Operand,
+        steps: fn(&Array) -> usize,
+    ) -> Outcome<Arc<Array>> {
         let array = match self.dereference(operand.clone())? {
             Operand::Array(array) => array,
             single => Arc::new(Array::single(single.value_at(0, 0).clone())),
         };
-        self.frame.charge(array.bytes / size_of::<Value>())?;
+        self.frame.charge(steps(&array))?;
         Ok(array)
     }
 
-    /// Like [`Engine::array`], but returns an array for each range in a union.
+    /// Returns an array for each range in a union, and counts the work of visiting their [runs](Array::runs).
     pub(crate) fn arrays(&mut self, operand: &Operand) -> Outcome<Vec<Arc<Array>>> {
         match operand {
             Operand::Union(areas) => {
                 areas.iter().map(|area| self.array(&Operand::Reference(*area))).collect()
             }
-            other => Ok(vec![self.array(other)?]),
+            other => Ok(vec![self.array_with_cost(other, Array::run_steps)?]),
         }
     }
 

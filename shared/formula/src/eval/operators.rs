@@ -13,13 +13,21 @@ impl Engine {
             engine.apply_to_values(operator, left.value_at(row, col), right.value_at(row, col))
         };
         if matches!(left, Operand::Array(_)) || matches!(right, Operand::Array(_)) {
-            self.build_array(left.shape().broadcast(right.shape()), element)
+            match self.apply_compactly(operator, left, right)? {
+                Some(compact) => Ok(compact),
+                None => self.build_array(left.shape().broadcast(right.shape()), element),
+            }
         } else {
             element(self, 0, 0).map(Operand::Value)
         }
     }
 
-    fn apply_to_values(&mut self, operator: Operator, left: &Value, right: &Value) -> Outcome<Value> {
+    pub(super) fn apply_to_values(
+        &mut self,
+        operator: Operator,
+        left: &Value,
+        right: &Value,
+    ) -> Outcome<Value> {
         if left.text_bytes() + right.text_bytes() > 0 {
             self.frame.charge(left.steps().max(right.steps()))?;
         }

@@ -7,11 +7,10 @@ use std::sync::Arc;
 
 use super::definition::{Function, MANY, aggregate};
 use crate::engine::Engine;
-use crate::eval::{Call, Operand, Outcome};
+use crate::eval::{Call, Operand, Outcome, RunningTotal, Skipped, SkippedRows};
 use crate::grid::Area;
-use crate::settings::SheetSettings;
 use crate::value::number::{self, Sum};
-use crate::value::{Array, Error, Shape, Summary, Total, Value};
+use crate::value::{Array, Contents, Error, Shape, Summary, Total, Value};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     aggregate("SUM", 1..=MANY, |call| total(call, Total::Sum)),
@@ -50,6 +49,9 @@ const NUMBERED_FUNCTIONS: [&str; 19] = [
     "quartile.exc",
 ];
 
+/// A column in which this many groups of rows are skipped is totaled cell by cell, not in parts.
+const SCANNED_GAPS_MIN: usize = 8;
+
 fn total(call: &mut Call<'_>, total: Total) -> Outcome {
     let mut summary = Summary::default();
     for arg in call.args {
@@ -72,7 +74,7 @@ fn summarize(engine: &mut Engine, operand: &Operand) -> Outcome<Summary> {
             }
         }
         Operand::Array(_) | Operand::References(_) => {
-            for (value, times) in engine.array(operand)?.runs() {
+            for (value, times) in engine.array_with_cost(operand, Array::run_steps)?.runs() {
                 summary.add(0, value, times);
             }
         }
@@ -96,14 +98,23 @@ fn percent_of(call: &mut Call<'_>) -> Outcome {
 }
 
 fn sum_product(call: &mut Call<'_>) -> Outcome {
-    let arrays = (0..call.args.len()).map(|position| call.array(position)).collect::<Outcome<Vec<_>>>()?;
+    let arrays = call.args.iter().map(|arg| call.engine.array_with_cost(arg.checked()?, |_| 1));
+    let arrays = arrays.collect::<Outcome<Vec<_>>>()?;
     let shape = arrays.iter().map(|array| array.shape).fold(Shape::SINGLE, Shape::broadcast);
     if arrays.iter().any(|array| !array.shape.has_size_of(shape)) {
         return Err(Error::VALUE.into());
     }
-    call.engine.frame.charge(shape.stored_cells() * arrays.len() / 4)?;
+
+    let sparse = Array::sparsest_factor(arrays.iter().map(Arc::as_ref));
+    let rows: Vec<usize> = match sparse {
+        Some((_, sparse)) if arrays.iter().all(|array| array.contents() != Contents::Errors) => {
+            sparse.rows.iter().map(|row| *row as usize).collect()
+        }
+        _ => (0..shape.stored_rows).collect(),
+    };
+    call.engine.frame.charge(rows.len() * shape.cols * arrays.len())?;
     let mut sum = Sum::default();
-    for row in 0..shape.stored_rows {
+    for row in rows {
         for col in 0..shape.cols {
             let mut product = 1.0;
             for array in &arrays {
@@ -115,23 +126,15 @@ fn sum_product(call: &mut Call<'_>) -> Outcome {
     Ok(sum.total().into())
 }
 
-/// The cells that `SUBTOTAL` or `AGGREGATE` leaves out.
-struct Skipped {
-    rows: fn(&SheetSettings) -> &[Range<u32>],
-    subtotals: bool,
-    errors: bool,
-}
-
 fn subtotal(call: &mut Call<'_>) -> Outcome {
     let number = call.count(0)?;
-    let rows: fn(&SheetSettings) -> &[Range<u32>] = match number {
-        1..=11 => |sheet| &sheet.filtered_rows,
-        101..=111 => |sheet| &sheet.hidden_rows,
+    let rows = match number {
+        1..=11 => SkippedRows::Filtered,
+        101..=111 => SkippedRows::FilteredOrHidden,
         _ => return Err(Error::VALUE.into()),
     };
-    let args =
-        included_values(call.engine, &call.args[1..], &Skipped { rows, subtotals: true, errors: false })?;
-    call.engine.call_by_name(NUMBERED_FUNCTIONS[number % 100 - 1], args)
+    let skipped = Skipped { rows, subtotals: true, errors: false };
+    call_numbered(call.engine, number % 100, &call.args[1..], skipped, None)
 }
 
 fn aggregate_with_options(call: &mut Call<'_>) -> Outcome {
@@ -143,13 +146,75 @@ fn aggregate_with_options(call: &mut Call<'_>) -> Outcome {
         _ => return Err(Error::VALUE.into()),
     };
     let skipped = Skipped {
-        rows: if options & 1 != 0 { |sheet| &sheet.hidden_rows } else { |_| &[] },
+        rows: if options & 1 != 0 { SkippedRows::FilteredOrHidden } else { SkippedRows::None },
         errors: options & 2 != 0,
         subtotals: options & 4 == 0,
     };
-    let mut args = included_values(call.engine, data, &skipped)?;
+    call_numbered(call.engine, number, data, skipped, rank)
+}
+
+/// Calls one of the [`NUMBERED_FUNCTIONS`] without the skipped cells.
+fn call_numbered(
+    engine: &mut Engine,
+    number: usize,
+    data: &[Operand],
+    skipped: Skipped,
+    rank: Option<Operand>,
+) -> Outcome {
+    let name = NUMBERED_FUNCTIONS[number - 1];
+    // `=SUBTOTAL(3,B$2:B2)` numbers the visible rows. Splitting each range would take quadratic time.
+    if let [Operand::Reference(area)] = *data
+        && area.left == area.right
+        && let Some(total) = total_by_name(name)
+        && (skipped.errors || skipped_rows(engine, area, skipped.rows).len() >= SCANNED_GAPS_MIN)
+    {
+        return Ok(total.of(&summarize_column(engine, area, skipped)?)?.into());
+    }
+    let mut args = included_values(engine, data, &skipped)?;
     args.extend(rank);
-    call.engine.call_by_name(NUMBERED_FUNCTIONS[number - 1], args)
+    engine.call_by_name(name, args)
+}
+
+fn total_by_name(name: &str) -> Option<Total> {
+    Some(match name {
+        "average" => Total::Average,
+        "count" => Total::Count,
+        "counta" => Total::CountNonEmpty,
+        "max" => Total::Max,
+        "min" => Total::Min,
+        "sum" => Total::Sum,
+        _ => return None,
+    })
+}
+
+fn summarize_column(engine: &mut Engine, area: Area, skipped: Skipped) -> Outcome<Summary> {
+    engine.watch(area);
+    let key = RunningTotal::Subtotal { values: area.first(), skipped };
+    engine.running_total(key, area.shape().rows, |engine, start, summary| {
+        let rest = Area { top: area.top + start as u32, ..area };
+        for &part in &*included_areas(engine, &[rest], &skipped)? {
+            engine.make_current(part)?;
+            engine.frame.charge(engine.grid.shape(part).stored_rows)?;
+            for (at, value) in engine.grid.filled_cells(part) {
+                if !(skipped.errors && value.is_error()) {
+                    summary.add(at.row, value, 1);
+                }
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Returns the groups of skipped rows that overlap an area.
+fn skipped_rows(engine: &Engine, area: Area, skipped: SkippedRows) -> &[Range<u32>] {
+    let sheet = &engine.settings.sheets[area.sheet as usize];
+    let groups: &[Range<u32>] = match skipped {
+        SkippedRows::None => &[],
+        SkippedRows::Filtered => &sheet.filtered_rows,
+        SkippedRows::FilteredOrHidden => &sheet.hidden_rows,
+    };
+    let groups = &groups[groups.partition_point(|rows| rows.end <= area.top)..];
+    &groups[..groups.partition_point(|rows| rows.start <= area.bottom)]
 }
 
 /// Returns each argument without its skipped cells.
@@ -171,11 +236,8 @@ fn included_areas(engine: &mut Engine, areas: &[Area], skipped: &Skipped) -> Out
     let mut included = Vec::new();
     for &area in areas {
         engine.watch(area);
-        let hidden = (skipped.rows)(&engine.settings.sheets[area.sheet as usize]);
-        let hidden = &hidden[hidden.partition_point(|rows| rows.end <= area.top)..];
-        let hidden = &hidden[..hidden.partition_point(|rows| rows.start <= area.bottom)];
         for col in area.cols() {
-            let mut gaps = hidden.to_vec();
+            let mut gaps = skipped_rows(engine, area, skipped.rows).to_vec();
             if skipped.subtotals {
                 let subtotals = engine.grid.column(area.sheet, col).subtotals.range(area.rows());
                 gaps.extend(subtotals.map(|&row| row..row + 1));

@@ -1,12 +1,12 @@
 //! `COUNTIF`, `SUMIFS` and the other functions that select cells by criteria such as `">5"` or `"a*"`.
 
 use std::cmp::Ordering;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use super::definition::{Body, EagerBody, Function, MANY};
 use super::statistics::Sorted;
 use crate::engine::Engine;
-use crate::eval::{CacheKey, Call, Operand, Outcome, Stop};
+use crate::eval::{CacheKey, Call, Operand, Outcome, RunningTotal, Stop};
 use crate::grid::{Area, Grid, INDEXED_ROWS_MIN, Matching};
 use crate::syntax::Scalars;
 use crate::value::{
@@ -191,20 +191,37 @@ fn evaluate(engine: &mut Engine, pairs: &[Operand], total: Option<(Total, Area)>
         return Ok(count.into());
     }
 
-    let compute = |engine: &mut Engine| match total {
-        Some((total, values)) => Ok(total.of(&summarize_matches(engine, &conditions, values)?)?.into()),
-        None => count_matches(engine, &conditions),
+    let values = total.map(|(_, values)| values);
+    let finish = |summary| Ok(total.map_or(Total::CountNonEmpty, |(total, _)| total).of(&summary)?.into());
+    let stored_shape = used_shape(engine, &conditions, values);
+    let extend = |engine: &mut Engine, start: usize, summary: &mut Summary| {
+        add_matches(engine, &conditions, values, start, summary)
     };
+    let compute = |engine: &mut Engine| {
+        let mut summary = Summary::default();
+        extend(engine, 0, &mut summary)?;
+        finish(summary)
+    };
+    if let Some(values) = values {
+        engine.watch(values);
+    }
     let candidates = narrowest(&conditions, &engine.grid).map_or(shape.cells(), |(_, rows)| rows.len());
     if candidates < SHARED_CANDIDATES_MIN {
         return compute(engine);
     }
+
     let keys = pairs.chunks(2).map(|pair| Key::new(pair[1].value_at(0, 0)));
-    let key = CacheKey::Criteria {
-        total,
-        conditions: conditions.iter().map(|condition| condition.area).zip(keys).collect(),
-    };
-    engine.cached(key, compute)
+    let keyed = conditions.iter().map(|condition| condition.area).zip(keys);
+    engine.cached(CacheKey::Criteria { total, conditions: keyed.clone().collect() }, |engine| {
+        if shape.cols > 1 || stored_shape.stored_rows < shape.rows {
+            return compute(engine);
+        }
+        let key = RunningTotal::Criteria {
+            values: values.map(Area::first),
+            conditions: keyed.clone().map(|(area, key)| (area.first(), key)).collect(),
+        };
+        finish(engine.running_total(key, shape.rows, extend)?)
+    })
 }
 
 fn count_without_scanning(engine: &mut Engine, condition: &Condition) -> Outcome<Option<usize>> {
@@ -229,29 +246,29 @@ fn count_without_scanning(engine: &mut Engine, condition: &Condition) -> Outcome
 }
 
 /// Returns the shape of the ranges, in which the last stored row is below all of their data.
-fn used_shape(engine: &Engine, conditions: &[Condition]) -> Shape {
-    conditions.iter().map(|condition| engine.grid.shape(condition.area)).fold(Shape::SINGLE, Shape::broadcast)
+fn used_shape(engine: &Engine, conditions: &[Condition], values: Option<Area>) -> Shape {
+    let areas = conditions.iter().map(|condition| condition.area).chain(values);
+    areas.map(|area| engine.grid.shape(area)).fold(Shape::SINGLE, Shape::broadcast)
 }
 
-fn count_matches(engine: &mut Engine, conditions: &[Condition]) -> Outcome {
-    let shape = used_shape(engine, conditions);
-    let mut count = 0;
+/// Adds the values beside the matching cells to a summary, from a row offset on. Other values are not
+/// calculated, so a formula can be in the column that it sums. Without `values`, each match adds TRUE.
+fn add_matches(
+    engine: &mut Engine,
+    conditions: &[Condition],
+    values: Option<Area>,
+    start: usize,
+    summary: &mut Summary,
+) -> Outcome<()> {
+    let is_current = values.is_none_or(|values| engine.is_current(values));
+    let shape = used_shape(engine, conditions, values);
     for col in 0..shape.cols {
-        let rows = matching_rows(engine, conditions, shape, col)?;
-        count += rows.into_iter().map(|row| shape.repetitions(row as usize)).sum::<usize>();
-    }
-    Ok(count.into())
-}
-
-/// Summarizes the values beside the matching cells. Other values are not calculated, so a formula can be in
-/// the column that it sums.
-fn summarize_matches(engine: &mut Engine, conditions: &[Condition], values: Area) -> Outcome<Summary> {
-    engine.watch(values);
-    let is_current = engine.is_current(values);
-    let shape = used_shape(engine, conditions).broadcast(engine.grid.shape(values));
-    let mut summary = Summary::default();
-    for col in 0..shape.cols {
-        let rows = matching_rows(engine, conditions, shape, col)?;
+        let rows = matching_rows(engine, conditions, start as u32..shape.stored_rows as u32, col)?;
+        let Some(values) = values else {
+            let count = rows.into_iter().map(|row| shape.repetitions(row as usize)).sum();
+            summary.add(0, &Value::Bool(true), count);
+            continue;
+        };
         engine.frame.charge(rows.len())?;
         for row in rows {
             let at = values.cell(row as usize, col);
@@ -261,20 +278,24 @@ fn summarize_matches(engine: &mut Engine, conditions: &[Condition], values: Area
             summary.add(row, engine.grid.get(at), 1);
         }
     }
-    Ok(summary)
+    Ok(())
 }
 
-/// Returns the offsets of the stored rows that satisfy all conditions in one column of their ranges.
+/// Returns those of the row offsets that satisfy all conditions in one column of their ranges.
 fn matching_rows(
     engine: &mut Engine,
     conditions: &[Condition],
-    shape: Shape,
+    offsets: Range<u32>,
     col: usize,
 ) -> Outcome<Vec<u32>> {
     let indexed = narrowest(conditions, &engine.grid);
     let mut rows: Vec<u32> = match indexed {
-        Some((position, rows)) => rows.iter().map(|row| row - conditions[position].area.top).collect(),
-        None => (0..shape.stored_rows as u32).collect(),
+        Some((position, rows)) => {
+            let top = conditions[position].area.top;
+            let skipped = rows.partition_point(|row| row - top < offsets.start);
+            rows[skipped..].iter().map(|row| row - top).collect()
+        }
+        None => offsets.collect(),
     };
     for (position, Condition { area, criterion }) in conditions.iter().enumerate() {
         if indexed.is_some_and(|(satisfied, _)| satisfied == position) {

@@ -34,8 +34,11 @@ fn collect(
     let mut is_nested = false;
     let array = call.engine.build_array(shape.fully_stored(), |engine, row, col| {
         let result = element(engine, row, col)?;
-        is_nested |= result.shape().cells() > 1 || matches!(result, Operand::Closure(_));
-        engine.first_value(&result)
+        is_nested |= result.shape().cells() > 1;
+        match result {
+            Operand::Closure(_) => Ok(Error::CALC.because(Cause::NestedArray).into()),
+            _ => engine.first_value(&result),
+        }
     })?;
     if is_nested { Err(Error::CALC.because(Cause::NestedArray).into()) } else { Ok(array) }
 }

@@ -46,12 +46,18 @@ fn select(
         branches.push(engine.dereference(result)?);
     }
     let full = branches.iter().map(Operand::shape).fold(selectors.shape, Shape::broadcast);
+    let element = |row, col| Ok(branches[pick(selectors.broadcast(row, col))?].value_at(row, col).clone());
+    if let Some(sparse) = selectors.sparse()
+        && full.has_size_of(selectors.shape)
+        && let Ok(Operand::Value(usual)) = pick(&sparse.usual).map(|number| &branches[number])
+    {
+        return engine.build_sparse(selectors.shape, sparse, usual.clone(), |_, row| element(row, 0));
+    }
+
     // Below the data, only the branches that are picked there can make the rows differ.
     let picked_last = selectors.last_row().iter().flat_map(pick).map(|number| branches[number].shape());
     let shape = picked_last.chain([selectors.shape]).fold(Shape { stored_rows: 1, ..full }, Shape::broadcast);
-    engine.build_array(shape, |_, row, col| {
-        Ok(branches[pick(selectors.broadcast(row, col))?].value_at(row, col).clone())
-    })
+    engine.build_array(shape, |_, row, col| element(row, col))
 }
 
 /// Evaluates `then` where the condition holds, and `otherwise` elsewhere.

@@ -1,11 +1,13 @@
 //! Functions that search a row or column.
 
 use std::cmp::Ordering;
+use std::ops::Range;
 use std::sync::Arc;
 
+use super::aggregates::list;
 use super::definition::{Function, scalar};
 use crate::engine::Engine;
-use crate::eval::{Call, Operand, Outcome};
+use crate::eval::{CacheKey, Call, Operand, Outcome};
 use crate::grid::{Area, Grid, INDEXED_ROWS_MIN, Matching};
 use crate::syntax::Returns;
 use crate::value::{Array, Error, Key, Pattern, Shape, Value, compare};
@@ -36,6 +38,25 @@ impl Direction {
     fn orient<T>(self, along: T, across: T) -> (T, T) {
         if self == Direction::Down { (along, across) } else { (across, along) }
     }
+}
+
+/// The two generations of Excel's approximate searches.
+#[derive(Clone, Copy, PartialEq)]
+enum Rules {
+    /// `MATCH` and `VLOOKUP` skip values of other types, and stop bisecting at the first equal value.
+    Classic,
+    /// `XMATCH` and `XLOOKUP` put numbers before text, and text before logical values.
+    Modern,
+}
+
+impl Rules {
+    fn can_compare(self, value: &Value, wanted: &Value) -> bool {
+        value.has_type_of(wanted) || self == Rules::Modern && is_ordered(value) && is_ordered(wanted)
+    }
+}
+
+fn is_ordered(value: &Value) -> bool {
+    !value.is_empty() && !value.is_error()
 }
 
 enum Source {
@@ -97,6 +118,13 @@ impl Vector {
         })
     }
 
+    /// Returns the exceptions of a sparse column, unless its other rows are wanted too.
+    fn candidates(&self, is_wanted: impl Fn(&Value) -> bool) -> Option<&[u32]> {
+        let Source::Array(array) = &self.source else { return None };
+        let sparse = array.sparse().filter(|_| self.direction == Direction::Down)?;
+        (!is_wanted(&sparse.usual)).then_some(&sparse.rows)
+    }
+
     fn find_equal(&self, engine: &mut Engine, wanted: &Value, is_backward: bool) -> Outcome<Option<usize>> {
         let key = Key::new(wanted);
         let is_long_column = self.direction == Direction::Down && self.len >= INDEXED_ROWS_MIN;
@@ -106,7 +134,15 @@ impl Vector {
                 let row = if is_backward { rows.last() } else { rows.first() };
                 Ok(row.map(|row| (row - area.top) as usize))
             }
-            Source::Array(array) if is_long_column && !is_backward => Ok(array.find_in_first_column(&key)),
+            Source::Array(array) if let Some(rows) = self.candidates(|usual| key.matches(usual)) => {
+                engine.frame.charge(rows.len())?;
+                let mut found =
+                    rows.iter().map(|row| *row as usize).filter(|row| key.matches(array.get(*row, 0)));
+                Ok(if is_backward { found.next_back() } else { found.next() })
+            }
+            Source::Array(array) if is_long_column && !is_backward && !array.is_compact() => {
+                Ok(array.rows_starting_with(&key).first().map(|row| *row as usize))
+            }
             _ => self.scan(engine, is_backward, Value::steps, |value| key.matches(value)),
         }
     }
@@ -145,7 +181,7 @@ impl Vector {
         Ok(None)
     }
 
-    /// Finds the closest value of the same type on one side, in any order.
+    /// Finds the closest value on one side, in any order.
     fn find_nearest(
         &self,
         engine: &mut Engine,
@@ -153,11 +189,19 @@ impl Vector {
         side: Ordering,
         is_backward: bool,
     ) -> Outcome<Option<usize>> {
+        if let Source::Cells(area) = self.source
+            && area.shape().rows >= INDEXED_ROWS_MIN
+            && engine.cache.is_popular(area)
+        {
+            let nearest = nearest_value(engine, area, wanted, side)?;
+            return nearest.map_or(Ok(None), |nearest| self.find_equal(engine, &nearest, is_backward));
+        }
+
         let mut best: Option<(usize, &Value)> = None;
         for position in self.positions(is_backward) {
             let value = self.get(&engine.grid, position);
             engine.frame.charge(2 * value.steps())?;
-            let is_candidate = value.has_type_of(wanted) && compare(value, wanted) == side;
+            let is_candidate = Rules::Modern.can_compare(value, wanted) && compare(value, wanted) == side;
             if is_candidate && best.is_none_or(|(_, best)| compare(best, value) == side) {
                 best = Some((position, value));
             }
@@ -165,42 +209,49 @@ impl Vector {
         Ok(best.map(|(position, _)| position))
     }
 
-    /// Returns the first position in a range that has a value of the same type.
+    /// Returns the first position in a range that has a comparable value.
     fn next_comparable(
         &self,
         engine: &mut Engine,
         wanted: &Value,
-        start: usize,
-        end: usize,
+        Range { start, end }: Range<usize>,
+        rules: Rules,
     ) -> Outcome<Option<usize>> {
+        // `LOOKUP(2,1/(A:A=x),B:B)` searches a column that consists mostly of errors.
+        let start = match self.candidates(|usual| rules.can_compare(usual, wanted)) {
+            Some(rows) => rows
+                .get(rows.partition_point(|row| (*row as usize) < start))
+                .map_or(end, |row| end.min(*row as usize)),
+            None => start,
+        };
         let end = end.min(self.distinct_len.max(start + 1));
-        let found = (start..end).find(|position| self.get(&engine.grid, *position).has_type_of(wanted));
+        let found =
+            (start..end).find(|position| rules.can_compare(self.get(&engine.grid, *position), wanted));
         engine.frame.charge(2 + (found.unwrap_or(end) - start) / 2)?;
         Ok(found)
     }
 
-    /// Bisects a list that is sorted so that `before` is how earlier values compare with later ones. Values
-    /// of other types are skipped.
+    /// Bisects a list that is sorted so that `before` is how earlier values compare with later ones.
     fn bisect(
         &self,
         engine: &mut Engine,
         wanted: &Value,
         before: Ordering,
-        stops_at_match: bool,
+        rules: Rules,
     ) -> Outcome<Neighbors> {
         let mut neighbors = Neighbors::default();
         let mut start = 0;
         let mut end = self.len;
         while start < end {
             let middle = (start + end - 1) / 2;
-            let Some(position) = self.next_comparable(engine, wanted, middle, end)? else {
+            let Some(position) = self.next_comparable(engine, wanted, middle..end, rules)? else {
                 end = middle;
                 continue;
             };
             let order = compare(self.get(&engine.grid, position), wanted);
             if order.is_eq() {
                 neighbors.equal = Some(position);
-                if stops_at_match {
+                if rules == Rules::Classic {
                     break;
                 }
             }
@@ -220,10 +271,10 @@ impl Vector {
     /// depends on which cells are probed, and these are the ones that Excel probes.
     fn find_in_ascending(&self, engine: &mut Engine, wanted: &Value) -> Outcome<Option<usize>> {
         let wanted = if wanted.is_empty() { &Value::Number(0.0) } else { wanted };
-        let neighbors = self.bisect(engine, wanted, Ordering::Less, true)?;
+        let neighbors = self.bisect(engine, wanted, Ordering::Less, Rules::Classic)?;
         let Some(mut last) = neighbors.equal else { return Ok(neighbors.before) };
         let key = Key::new(wanted);
-        while let Some(next) = self.next_comparable(engine, wanted, last + 1, self.len)?
+        while let Some(next) = self.next_comparable(engine, wanted, last + 1..self.len, Rules::Classic)?
             && key.matches(self.get(&engine.grid, next))
         {
             last = next;
@@ -235,7 +286,7 @@ impl Vector {
     fn find_in_descending(&self, engine: &mut Engine, wanted: &Value) -> Outcome<Option<usize>> {
         let mut found = None;
         while let Some(next) =
-            self.next_comparable(engine, wanted, found.map_or(0, |last| last + 1), self.len)?
+            self.next_comparable(engine, wanted, found.map_or(0, |last| last + 1)..self.len, Rules::Classic)?
         {
             match compare(self.get(&engine.grid, next), wanted) {
                 Ordering::Less => break,
@@ -264,6 +315,27 @@ struct Neighbors {
     before: Option<usize>,
     equal: Option<usize>,
     after: Option<usize>,
+}
+
+/// Returns a range's closest value on one side. The range is sorted once for all formulas.
+fn nearest_value(engine: &mut Engine, area: Area, wanted: &Value, side: Ordering) -> Outcome<Option<Value>> {
+    let sorted = engine.cached(CacheKey::SortedValues(area), |engine| {
+        let cells = engine.array(&Operand::Reference(area))?;
+        let mut values: Vec<Value> =
+            cells.stored().iter().filter(|value| is_ordered(value)).cloned().collect();
+        engine.frame.charge_sort(values.iter().map(Value::steps).sum())?;
+        values.sort_unstable_by(compare);
+        values.dedup();
+        Ok(list(values))
+    })?;
+    let Operand::Array(sorted) = sorted else { return Err(sorted.error_or(Error::VALUE).into()) };
+
+    let values = sorted.stored();
+    let nearest = match side {
+        Ordering::Less => values[..values.partition_point(|value| compare(value, wanted).is_lt())].last(),
+        _ => values.get(values.partition_point(|value| compare(value, wanted).is_le())),
+    };
+    Ok(nearest.filter(|value| Rules::Modern.can_compare(value, wanted)).cloned())
 }
 
 fn table_lookup(call: &mut Call<'_>, direction: Direction) -> Outcome {
@@ -329,7 +401,7 @@ fn modern_search(call: &mut Call<'_>, modes: usize) -> Outcome<Option<usize>> {
         },
         (-1..=1, 2) => {
             let before = if is_backward { Ordering::Greater } else { Ordering::Less };
-            let neighbors = list.bisect(engine, wanted, before, false)?;
+            let neighbors = list.bisect(engine, wanted, before, Rules::Modern)?;
             let nearest = if side == before { neighbors.before } else { neighbors.after };
             Ok(neighbors.equal.or(nearest.filter(|_| side.is_ne())))
         }

@@ -26,14 +26,16 @@ fn lines_of(table: Shape, list: Shape) -> Result<Lines, Error> {
 }
 
 fn filter(call: &mut Call<'_>) -> Outcome {
-    let table = call.array(0)?;
-    let conditions = call.array(1)?;
+    let table = call.engine.array_with_cost(call.args[0].checked()?, |_| 1)?;
+    let conditions = call.engine.array_with_cost(call.args[1].checked()?, Array::run_steps)?;
     let lines = lines_of(table.shape, conditions.shape)?;
     let mut kept = Vec::new();
-    for (line, (condition, times)) in conditions.runs().enumerate() {
+    let mut line = 0;
+    for (condition, times) in conditions.runs() {
         if condition.to_bool()? {
             kept.extend(line..line + times);
         }
+        line += times;
     }
     if kept.is_empty() && call.has(2) {
         return call.engine.dereference(call.args[2].clone());

@@ -199,12 +199,18 @@ pub(super) fn join(call: &mut Call<'_>, first: usize, delimiters: &Array, skips_
     let mut result = String::new();
     let mut joined = 0;
     for position in first..call.args.len() {
-        let array = call.array(position)?;
+        let array = call.engine.array_with_cost(call.args[position].checked()?, Array::run_steps)?;
         let ends_early = skips_blanks && array.last_row().iter().all(Value::is_blank);
-        let count = if ends_early { array.stored().len() } else { array.shape.cells() };
-        call.engine.frame.charge(count)?;
+        let positions: &mut dyn ExactSizeIterator<Item = usize> = match array.sparse() {
+            Some(sparse) if skips_blanks && sparse.usual.is_blank() => {
+                &mut sparse.rows.iter().map(|row| *row as usize)
+            }
+            _ if ends_early => &mut (0..array.shape.stored_cells()),
+            _ => &mut (0..array.shape.cells()),
+        };
+        call.engine.frame.charge(positions.len())?;
         for value in
-            (0..count).map(|position| array.nth(position)).filter(|value| !(skips_blanks && value.is_blank()))
+            positions.map(|position| array.nth(position)).filter(|value| !(skips_blanks && value.is_blank()))
         {
             if joined > 0 {
                 result.push_str(&delimiters.nth((joined - 1) % delimiters.shape.cells()).to_text()?);

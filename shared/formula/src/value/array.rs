@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 
-use super::{Error, Key, Value};
+use super::{Compact, Error, Key, Sparse, Value};
 
 /// The number of searches after which an array gets an index.
 const SEARCHES_BEFORE_INDEXING: usize = 8;
@@ -72,31 +72,66 @@ impl Shape {
     }
 }
 
+/// The least convenient type of value in an array.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Contents {
+    /// Only numbers, logical values and empty cells.
+    Numbers,
+    Text,
+    Errors,
+}
+
+impl Contents {
+    fn of<'v>(values: impl Iterator<Item = &'v Value>) -> Contents {
+        let types = values.map(|value| match value {
+            Value::Error(_) => Contents::Errors,
+            Value::Text(_) => Contents::Text,
+            _ => Contents::Numbers,
+        });
+        types.max().unwrap_or(Contents::Numbers)
+    }
+}
+
 /// An immutable array with at least one element.
 #[derive(Debug)]
 pub(crate) struct Array {
     pub(crate) shape: Shape,
-    /// The memory that the elements use.
+    /// The memory that the elements use, or would use if they were all stored.
     pub(crate) bytes: usize,
     /// The numbers in ascending order, once a function has needed them.
     pub(crate) sorted_numbers: OnceLock<Arc<Array>>,
-    /// The stored rows, one after another.
-    elements: Vec<Value>,
+    /// The stored rows, one after another. A compact array has them only once a function has needed them.
+    elements: OnceLock<Vec<Value>>,
+    compact: Option<Compact>,
+    contents: OnceLock<Contents>,
     searches: AtomicUsize,
-    first_positions: OnceLock<HashMap<Key, usize>>,
+    /// The stored rows, by their first element.
+    index: OnceLock<HashMap<Key, Arc<[u32]>>>,
 }
 
 impl Array {
     pub(crate) fn new(shape: Shape, elements: Vec<Value>) -> Array {
         debug_assert!(!elements.is_empty() && elements.len() == shape.stored_cells());
         let bytes = size_of_val(&elements[..]) + elements.iter().map(Value::text_bytes).sum::<usize>();
+        Array { elements: elements.into(), ..Array::without_elements(shape, bytes) }
+    }
+
+    /// Creates a single column.
+    pub(crate) fn compact(shape: Shape, compact: Compact) -> Array {
+        let bytes = shape.stored_rows * size_of::<Value>() + compact.text_bytes(shape.stored_rows);
+        Array { compact: Some(compact), ..Array::without_elements(shape, bytes) }
+    }
+
+    fn without_elements(shape: Shape, bytes: usize) -> Array {
         Array {
             shape,
             bytes,
             sorted_numbers: OnceLock::new(),
-            elements,
+            elements: OnceLock::new(),
+            compact: None,
+            contents: OnceLock::new(),
             searches: AtomicUsize::new(0),
-            first_positions: OnceLock::new(),
+            index: OnceLock::new(),
         }
     }
 
@@ -109,7 +144,10 @@ impl Array {
         if row >= self.shape.rows || col >= self.shape.cols {
             return &Value::Error(Error::PADDING);
         }
-        &self.elements[row.min(self.shape.stored_rows - 1) * self.shape.cols + col]
+        match &self.compact {
+            Some(compact) => compact.get(row),
+            None => &self.stored()[row.min(self.shape.stored_rows - 1) * self.shape.cols + col],
+        }
     }
 
     /// Like [`Array::get`], but repeats a single row or column.
@@ -122,38 +160,87 @@ impl Array {
 
     /// Returns an element by its position in reading order.
     pub(crate) fn nth(&self, position: usize) -> &Value {
-        match self.elements.get(position) {
+        match self.elements.get().and_then(|elements| elements.get(position)) {
             Some(value) => value,
             None => self.get(position / self.shape.cols, position % self.shape.cols),
         }
     }
 
     pub(crate) fn stored(&self) -> &[Value] {
-        &self.elements
+        self.elements
+            .get_or_init(|| (0..self.shape.stored_rows).map(|row| self.get(row, 0).clone()).collect())
     }
 
     pub(crate) fn last_row(&self) -> &[Value] {
-        &self.elements[self.elements.len() - self.shape.cols..]
-    }
-
-    /// Returns the stored elements, each with the number of elements that it stands for.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = (&Value, usize)> {
-        let last_row = self.elements.len() - self.shape.cols;
-        let repetitions = self.shape.repetitions(self.shape.stored_rows - 1);
-        let elements = self.elements.iter().enumerate();
-        elements.map(move |(position, value)| (value, if position < last_row { 1 } else { repetitions }))
-    }
-
-    /// Returns the first row that starts with this key.
-    pub(crate) fn find_in_first_column(&self, key: &Key) -> Option<usize> {
-        let mut column = self.elements.iter().step_by(self.shape.cols);
-        if self.searches.fetch_add(1, Ordering::Relaxed) < SEARCHES_BEFORE_INDEXING {
-            return column.position(|value| key.matches(value));
+        match &self.compact {
+            Some(compact) => std::slice::from_ref(compact.get(self.shape.rows - 1)),
+            None => &self.stored()[self.shape.stored_cells() - self.shape.cols..],
         }
-        let index = self.first_positions.get_or_init(|| {
-            let backward = column.enumerate().rev();
-            backward.map(|(position, value)| (Key::new(value), position)).collect()
+    }
+
+    pub(crate) fn is_compact(&self) -> bool {
+        self.compact.is_some()
+    }
+
+    pub(crate) fn sparse(&self) -> Option<&Sparse> {
+        if let Some(Compact::Sparse(sparse)) = &self.compact { Some(sparse) } else { None }
+    }
+
+    /// Returns the column that limits a product to the fewest rows, if there is one.
+    pub(crate) fn sparsest_factor<'a>(
+        factors: impl IntoIterator<Item = &'a Array>,
+    ) -> Option<(Shape, &'a Sparse)> {
+        let columns = factors.into_iter().filter_map(|array| Some((array.shape, array.sparse()?)));
+        columns.filter(|(_, sparse)| sparse.is_mostly_zero()).min_by_key(|(_, sparse)| sparse.rows.len())
+    }
+
+    pub(crate) fn contents(&self) -> Contents {
+        *self.contents.get_or_init(|| match &self.compact {
+            Some(Compact::Sparse(sparse)) => Contents::of(sparse.values.iter().chain([&sparse.usual])),
+            Some(Compact::Compared { .. }) => Contents::Numbers,
+            None => Contents::of(self.stored().iter()),
+        })
+    }
+
+    /// Returns elements in reading order, each with the number of elements that it stands for.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (&Value, usize)> {
+        let sparse = self.sparse().map(|sparse| sparse.runs(self.shape.rows));
+        let elements = if sparse.is_some() { &[] } else { self.stored() };
+        let last_row = self.shape.stored_cells() - self.shape.cols;
+        let repetitions = self.shape.repetitions(self.shape.stored_rows - 1);
+        let times = move |position| if position < last_row { 1 } else { repetitions };
+        let dense = elements.iter().enumerate().map(move |(position, value)| (value, times(position)));
+        dense.chain(sparse.into_iter().flatten())
+    }
+
+    /// Returns the steps for visiting each stored element.
+    pub(crate) fn steps(&self) -> usize {
+        self.bytes / size_of::<Value>()
+    }
+
+    /// Returns the steps for visiting the [runs](Array::runs).
+    pub(crate) fn run_steps(&self) -> usize {
+        self.sparse().map_or(self.steps(), |sparse| 2 * sparse.rows.len() + 1)
+    }
+
+    /// Returns the steps for the next call to [`Array::rows_starting_with`].
+    pub(crate) fn search_steps(&self) -> usize {
+        if self.index.get().is_some() { 1 } else { self.steps() }
+    }
+
+    /// Returns the stored rows whose first element has this key, in ascending order.
+    pub(crate) fn rows_starting_with(&self, key: &Key) -> Arc<[u32]> {
+        let column = (0..).zip(self.stored().iter().step_by(self.shape.cols));
+        if self.searches.fetch_add(1, Ordering::Relaxed) < SEARCHES_BEFORE_INDEXING {
+            return column.filter(|(_, value)| key.matches(value)).map(|(row, _)| row).collect();
+        }
+        let index = self.index.get_or_init(|| {
+            let mut index: HashMap<Key, Vec<u32>> = HashMap::default();
+            for (row, value) in column {
+                index.entry(Key::new(value)).or_default().push(row);
+            }
+            index.into_iter().map(|(key, rows)| (key, rows.into())).collect()
         });
-        index.get(key).copied()
+        index.get(key).cloned().unwrap_or_default()
     }
 }

@@ -40,6 +40,17 @@ impl Comparison {
         }
     }
 
+    /// Returns the operator that gives the same result with the operands swapped.
+    pub(crate) fn reversed(self) -> Comparison {
+        match self {
+            Comparison::Equal | Comparison::NotEqual => self,
+            Comparison::Less => Comparison::Greater,
+            Comparison::LessOrEqual => Comparison::GreaterOrEqual,
+            Comparison::Greater => Comparison::Less,
+            Comparison::GreaterOrEqual => Comparison::LessOrEqual,
+        }
+    }
+
     /// Applies the operator. An empty cell counts as 0, `""` or FALSE, depending on the other side.
     pub(crate) fn apply(self, left: &Value, right: &Value) -> Result<bool, Error> {
         let against_empty = |value: &Value| match value {

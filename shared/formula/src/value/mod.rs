@@ -3,6 +3,7 @@
 mod array;
 mod cause;
 mod coercion;
+mod compact;
 mod comparison;
 mod error;
 pub(crate) mod number;
@@ -11,9 +12,10 @@ mod summary;
 
 use std::sync::Arc;
 
-pub(crate) use array::{Array, Shape};
+pub(crate) use array::{Array, Contents, Shape};
 pub(crate) use cause::{Cause, FunctionId};
 pub(crate) use coercion::{parse_date_time, parse_number};
+pub(crate) use compact::{Compact, Sparse};
 pub(crate) use comparison::{Comparison, Key, compare, fold_case, fold_char};
 pub use error::Error;
 pub(crate) use error::{ErrorKind, Origin};

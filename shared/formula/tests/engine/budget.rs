@@ -10,11 +10,19 @@ fn long_lists_fit_into_the_budget() {
     sheet.fill('A', ROWS, |row| format!("customer {}", row % 3_000));
     sheet.fill('B', ROWS, |row| row.to_string());
     sheet.fill('C', ROWS, |row| (row % 2).to_string());
+    sheet.filter_out((0..ROWS).step_by(2));
     let cases = [
         ("=VLOOKUP(B§,B:C,2,FALSE)", "0"),
         ("=COUNTIF(A$1:A§,A§)", "10"),
         ("=SUMIFS(B:B,A:A,A§,B:B,\">3000\")", "162000"),
         ("=SUMIF(C:C,C§,B:B)", "225015000"),
+        ("=SUMIF(C$1:C§,C§,B$1:B§)+SUMIF(C$1:C§,\">0\")", "225030000"),
+        ("=COUNTIFS(C$1:C§,\"<2\",B$1:B§,\">9\")", "29991"),
+        ("=XLOOKUP(B§-0.5,B:B,B:B,,-1)", "29999"),
+        ("=SUBTOTAL(3,A$1:A§)", "15000"),
+        ("=MATCH(1,(C:C=1)*(A:A=\"customer 1\")*(B:B>B§-5000),0)", "27001"),
+        ("=MIN(IF(A:A=A§,B:B))+LOOKUP(2,1/(A:A=A§),B:B)", "33000"),
+        ("=SUMPRODUCT(--(A:A=A§),B:B)+ROWS(FILTER(B:B,A:A=A§))", "165010"),
         ("=SUM(C$1:C§)", "15000"),
         ("=RANK(B§,B:B)+COUNTIF(B:B,\"<\"&B§)", "30000"),
         ("=LET(all,B:B,B§-SUMPRODUCT(all,C:C))", "-224970000"),

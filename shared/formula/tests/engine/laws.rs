@@ -93,6 +93,7 @@ fn indexed_results_equal_scanned_ones() {
         "MATCH(wanted,keys,0)",
         "XMATCH(wanted,keys,0,-1)",
         "XLOOKUP(wanted,keys,amounts,,-1)",
+        "XMATCH(wanted,keys,1,-1)",
         "MATCH(wanted,keys&\"\",0)",
         "COUNTIF(keys,wanted)",
         "COUNTIF(keys,\">\"&wanted)",
@@ -102,12 +103,27 @@ fn indexed_results_equal_scanned_ones() {
         "MAXIFS(amounts,amounts,\"<>2\",keys,\"=\"&wanted)",
         "HSTACK(SUM(keys),COUNT(keys),COUNTA(keys),MIN(keys),MAX(keys))",
     ];
+    // Only the results of comparing a column with a single value are compact.
+    let array_formulas = [
+        "MATCH(1,(k=x)*(a<>x),0)",
+        "XMATCH(1,(x>=a)*(k=x),0,-1)",
+        "MATCH(FALSE,k=x,0)&MATCH(TRUE,x<k,0)",
+        "LOOKUP(2,1/(k=x),a)",
+        "SUM((k=x)*a)",
+        "SUM(2-(k<>x))",
+        "SUMPRODUCT(--(k=x),amounts)",
+        "MEDIAN(IF(keys=x,amounts))",
+        "TEXTJOIN(0,TRUE,IF(k=x,a,\"\"),IF(k=x,1,a))",
+        "CONCAT(FILTER(a,k=x),FILTER(a,k<>x))",
+    ]
+    .map(|formula| format!("LET(k,IFERROR(keys,1),a,IFERROR(amounts,1),MAP(wanted,LAMBDA(x,{formula})))"));
+
     for (mut generator, cells) in random_sheets(test_seeds(10, 500)) {
         let mut sheet = load(&cells);
         for (at, typed) in &cells {
             sheet.enter(Address { sheet: 0, row: 200 + at.col, col: at.row }, typed);
         }
-        for formula in formulas {
+        for formula in formulas.into_iter().chain(array_formulas.iter().map(String::as_str)) {
             let first = generator.below(40);
             let length = ROWS - first - generator.below(40);
             let [keys, amounts] = [(); 2].map(|()| generator.below(COLUMNS));
@@ -117,6 +133,35 @@ fn indexed_results_equal_scanned_ones() {
 
             let indexed = with(column(keys), column(amounts));
             assert_eq!(sheet.evaluate(&indexed), sheet.evaluate(&with(row(keys), row(amounts))), "{indexed}");
+        }
+    }
+}
+
+/// Each copy of the first formula continues the total of an earlier one. The second is calculated alone.
+#[test]
+fn running_totals_equal_separate_ones() {
+    let pairs = [
+        ["SUMIF(keys,wanted,amounts)", "SUMIF(keys,wanted,amounts)"],
+        ["COUNTIFS(keys,wanted,amounts,\"<>2\")", "COUNTIFS(keys,wanted,amounts,\"<>2\")"],
+        ["MAXIFS(amounts,amounts,\"<5\")", "MAXIFS(amounts,amounts,\"<5\")"],
+        ["SUBTOTAL(3,amounts)", "SUBTOTAL(3,amounts,Z1)"],
+        ["AGGREGATE(9,7,amounts)", "AGGREGATE(9,7,amounts,Z1)"],
+    ];
+    for (mut generator, mut cells) in random_sheets(test_seeds(3, 100)) {
+        let mut sheet = load(&cells);
+        sheet.filter_out((0..ROWS).filter(|_| generator.below(3) == 0));
+        sheet.fill('J', ROWS, |row| u8::from(row % 9 == 0).to_string());
+        for [running, separate] in pairs {
+            let column = char::from(b'A' + generator.below(COLUMNS) as u8);
+            let with = |formula: &str, row: u32| {
+                format!("LET(wanted,J{row},keys,J$1:J{row},amounts,{column}$1:{column}{row},{formula})")
+            };
+            sheet.fill('P', ROWS, |row| format!("={}", with(running, row)));
+            for row in (1..=ROWS).rev() {
+                edit_data(&mut generator, &mut cells, &mut sheet);
+                let actual = sheet.shown(&format!("P{row}"));
+                assert_eq!(actual, sheet.evaluate(&with(separate, row)), "{}", with(running, row));
+            }
         }
     }
 }

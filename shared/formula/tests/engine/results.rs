@@ -24,6 +24,7 @@ fn variables_hold_arrays_references_and_functions() {
         ("LAMBDA(a,LAMBDA(b,a-b))(5)(2)", "3"),
         ("LET(année,2,été,3,année*été)", "6"),
         ("MAP(B1:B2,LAMBDA(x,SEQUENCE(2)))", "#CALC!"),
+        ("MAP(B1:B2,LAMBDA(x,LAMBDA(x)))", "#CALC!;#CALC!"),
     ]);
 }
 
@@ -35,6 +36,7 @@ fn operators_lookups_criteria_and_sorting_compare_alike() {
         ("COUNTIF(C3,\"<m\")", "1"),
         ("SUM(--(A1:A4>\"f\"))", "2"),
         ("SORT(A1:A4,,-1)", "'Zoe;'Fred;'Émile;'Adam"),
+        ("XMATCH(9,{1,2,\"a\",TRUE},1,{1,2})", "3,3"),
         ("COUNTIF(C1:C3,3.3)", "1"),
         ("MATCH(3.3,C1:C3,0)", "1"),
         ("COUNTIF(C1:C3,\"a~~b\")", "1"),

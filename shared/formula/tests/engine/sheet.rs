@@ -59,6 +59,14 @@ impl Sheet {
         }
     }
 
+    /// Hides these zero-based rows, as a filter does. They must be in ascending order.
+    pub(crate) fn filter_out(&mut self, rows: impl Iterator<Item = u32>) {
+        let rows: Vec<_> = rows.map(|row| row..row + 1).collect();
+        let sheet =
+            SheetSettings { filtered_rows: rows.clone(), hidden_rows: rows, ..SheetSettings::default() };
+        self.engine.update_settings(Settings { sheets: vec![sheet], ..Settings::default() });
+    }
+
     /// Calculates, and returns the number of reported changes.
     pub(crate) fn calculate(&mut self) -> usize {
         self.engine.calculate(ENVIRONMENT);

@@ -29,7 +29,15 @@ pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) ->
         return formula;
     }
     let (mut out, mut rest) = (String::with_capacity(formula.len()), &formula[..]);
+    // For each open parenthesis, true if it holds the arguments of a `LAMBDA`.
+    let mut calls = Vec::new();
+    let mut previous = "";
     while let Some(first) = rest.chars().next() {
+        match first {
+            '(' => calls.push(previous.trim_start_matches("_xlfn.").eq_ignore_ascii_case("LAMBDA")),
+            ')' => _ = calls.pop(),
+            _ => {}
+        }
         let word = rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         let brackets = bracketed_len(&rest[word..]);
         let len = match (first, brackets) {
@@ -37,11 +45,13 @@ pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) ->
             ('"' | '\'', _) => quoted_len(rest, first).unwrap_or(rest.len()),
             _ => word.max(first.len_utf8()),
         };
-        let new = brackets.and_then(|_| {
+        let is_optional_parameter =
+            word == 0 && calls.last() == Some(&true) && rest[len..].trim_start().starts_with(',');
+        let new = brackets.filter(|_| !is_optional_parameter).and_then(|_| {
             map(&StructuredReference { table: &rest[..word], inside: &rest[word + 1..len - 1] })
         });
         out.push_str(new.as_deref().unwrap_or(&rest[..len]));
-        rest = &rest[len..];
+        (previous, rest) = rest.split_at(len);
     }
     out
 }
