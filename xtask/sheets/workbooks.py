@@ -71,8 +71,7 @@ def write_workbook(directory, model, rows):
 
 
 def edit_s(service, browser, number, command):
-    """Returns the CPU time until a browser's command is applied and calculated."""
-    service.cost_s(lambda: None)
+    """Returns the CPU time until a browser's command is calculated, and that of the save that follows."""
     before = service.cpu_s()
     message = json.dumps({"n": number, "sheet": "s0", **command}).encode()
     browser.sendall(bytes([0x81, 0x80 | len(message), 0, 0, 0, 0]) + message)
@@ -82,7 +81,7 @@ def edit_s(service, browser, number, command):
         assert more, "the service closed the connection"
         heard += more
     service.ask("GET", "/documents/orders/values/A1")
-    return service.cpu_s() - before
+    return service.cpu_s() - before, service.cost_s(lambda: None)
 
 
 def measure(path, edits):
@@ -97,8 +96,9 @@ def measure(path, edits):
             values = service.ask("GET", "/documents/orders/content?as=csv")
             assert b"#" not in values, "a formula has failed"
             for number, (name, command) in enumerate(edits.items(), 1):
-                figures[name] = edit_s(service, browser, number, command)
+                figures[name], figures[f"save_{name}"] = edit_s(service, browser, number, command)
             if edits:
+                figures["memory_after_edits"] = service.memory_mb()
                 assert b"[[0,1]]" in service.ask("GET", f"/documents/orders/values/A{ROWS + 3}:B{ROWS + 3}")
     return figures, values
 

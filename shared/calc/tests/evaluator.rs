@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rustidocs_calc::value::LIMIT_ERROR;
-use rustidocs_calc::{CalcStatus, EvaluatorClient, Program, VisibleCells};
+use rustidocs_calc::{
+    CalcStatus, EvaluatorClient, ImportedValues, Program, VisibleCells, WorkbookInput, full_calculation_count,
+};
 use rustidocs_runtime::testing::binary::{SERVER, workspace_binary};
 use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -241,4 +243,29 @@ fn newer_edit_cancels_a_running_calculation() {
     assert_eq!(fixture.displayed(0, 0), "42");
     drop(fixture);
     assert_eq!(finished.iter().count(), 1, "the first calculation should have produced no values");
+}
+
+#[test]
+fn first_editor_takes_over_the_engine_that_calculated_an_import() {
+    let cells = formula_chain("1", 6_000, |above| format!("={above}+1")).join("\n");
+    let unopened = || {
+        let mut fixture = Fixture::with_program(Program::new(workspace_binary(SERVER)));
+        fixture.document.paste_text(FIRST_SHEET, CellRange::cell(Position::default()), &cells).unwrap();
+        fixture
+    };
+    let [mut snapshot, mut ana, mut ben] = [(); 3].map(|()| unopened());
+    ImportedValues::new(&WorkbookInput::from_workbook(ana.document.workbook()).into()).remember();
+    let open = |fixture: &mut Fixture| {
+        fixture.evaluator.load(fixture.document.workbook());
+        assert_eq!(fixture.displayed(5_999, 0), "6000");
+    };
+    open(&mut snapshot);
+    drop(snapshot);
+
+    for (editor, first, last, calculations) in [(&mut ana, "2", "6001", 1), (&mut ben, "3", "6002", 2)] {
+        open(editor);
+        editor.fill_column(0, &[first.to_owned()]);
+        assert_eq!(editor.displayed(5_999, 0), last);
+        assert_eq!(full_calculation_count(), calculations);
+    }
 }

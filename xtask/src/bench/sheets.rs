@@ -97,10 +97,10 @@ fn workbooks(rounds: usize) -> Result<ReportSection, String> {
             rows.push(ratio(&format!("{edit}, against opening"), metric(edit)?, open, model.edit));
         }
         if model.name == "double" {
-            let memory = metric("memory")?;
+            let memory = metric("memory_after_edits")?;
             let goal = Goal::AtMost((0.4 * PREVIOUS_MEMORY_MB).floor());
             rows.push(ReportRow::new(
-                "double: memory without the node",
+                "double: memory after the edits, without the node",
                 format!("{memory:.0} MB"),
                 memory,
                 goal,

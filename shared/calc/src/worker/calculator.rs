@@ -12,7 +12,7 @@ use std::time::Instant;
 use rustidocs_sheet::Workbook;
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
-use super::imported_values::ImportedValues;
+use super::imported_values::{ImportedValues, Lookup, SpareEngine};
 use super::limits::{self, CellCoords, ExcludedFormulas};
 use super::mirror::Mirror;
 use super::pool::{EngineExited, RunningEngine};
@@ -48,8 +48,8 @@ pub(super) struct Calculator {
     values: Values,
     /// True if they have changed since they were last returned.
     has_new_values: bool,
-    /// True if the values came from an import, so that no engine has the workbook yet.
-    pub(super) is_cold: bool,
+    /// Set while the values are those of an import, and `engine` does not have the workbook.
+    spare_engine: Option<SpareEngine>,
 }
 
 impl Calculator {
@@ -61,12 +61,17 @@ impl Calculator {
             over_limit: ExcludedFormulas::default(),
             values: Values::default(),
             has_new_values: false,
-            is_cold: false,
+            spare_engine: None,
         }
     }
 
     pub(super) fn has_formulas(&self) -> bool {
         self.mirror.has_formulas()
+    }
+
+    /// Returns true if the next calculation has to load an engine, or to take over that of an import.
+    pub(super) fn is_cold(&self) -> bool {
+        self.spare_engine.is_some()
     }
 
     /// Frees the copy of a workbook without formulas. The next calculation needs a whole workbook.
@@ -82,7 +87,9 @@ impl Calculator {
         interruptions: Interruptions<'_>,
     ) -> Calculation {
         let changes = self.record_changes(workbook, edits);
-        self.is_cold = false;
+        if let Some(engine) = self.spare_engine.take().and_then(SpareEngine::take) {
+            self.engine = engine;
+        }
         let outcome = match changes {
             _ if !self.has_formulas() => {
                 self.engine.unload();
@@ -170,15 +177,23 @@ impl Calculator {
         &mut self,
         interruptions: Interruptions<'_>,
     ) -> Result<CalcOutcome, EngineExited> {
-        self.is_cold = true;
-        let outcome = ImportedValues::get_or_compute(&self.input(), || {
-            self.is_cold = false;
-            self.evaluate_within_limits(None, interruptions)
-        });
-        if self.is_cold {
-            self.engine.unload();
+        match ImportedValues::find(&self.input()) {
+            Lookup::NotImported => self.evaluate_within_limits(None, interruptions),
+            Lookup::Calculated(outcome, spare) => {
+                self.engine.unload();
+                self.spare_engine = Some(spare);
+                Ok(outcome)
+            }
+            Lookup::Uncalculated(imported) => {
+                let outcome = self.evaluate_within_limits(None, interruptions)?;
+                if !outcome.is_canceled {
+                    // Another calculator would not know which formulas were withheld from the engine.
+                    let engine = Some(&mut self.engine).filter(|_| self.over_limit.is_empty());
+                    self.spare_engine = imported.complete(&outcome, engine);
+                }
+                Ok(outcome)
+            }
         }
-        outcome
     }
 
     /// Evaluates the workbook, excluding formulas that crash the engine.

@@ -323,10 +323,10 @@ impl Shared {
     fn calculate_values(&self) {
         let mut calculator = self.calculator.lock();
         let mut cancellations = 0;
-        while let Some(work) = self.next_work(calculator.is_cold) {
+        while let Some(work) = self.next_work(calculator.is_cold()) {
             // Work without changes asks for a checkpoint, or for loading a cold engine.
             let needs_engine =
-                work.has_changes() || calculator.is_cold && work.checkpoint.strong_count() == 0;
+                work.has_changes() || calculator.is_cold() && work.checkpoint.strong_count() == 0;
             let is_superseded = || {
                 cancellations < CANCELLATIONS_MAX
                     && work.checkpoint.strong_count() == 0

@@ -70,6 +70,13 @@ impl RunningEngine {
         }
     }
 
+    /// Hands over the engine's process with its workbook, if it runs in one. The next batch starts another.
+    pub(super) fn detach(&mut self) -> Option<RunningEngine> {
+        let RunningEngine::Elsewhere(pool) = self else { return None };
+        let unloaded = RunningEngine::new(Some(pool.program.clone()));
+        Some(std::mem::replace(self, unloaded))
+    }
+
     /// Computes a batch. The argument of `batch` is true if the engine still has the previous workbook.
     pub(crate) fn compute(
         &mut self,
