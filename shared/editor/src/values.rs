@@ -42,6 +42,8 @@ pub enum Rendering {
     Shown,
     /// Formulas and text are returned as they were entered. Other cells return their computed values.
     Formulas,
+    /// Like `computed`, but an error is followed by its cause and the cell in which it began.
+    Explained,
 }
 
 impl Rendering {
@@ -54,6 +56,9 @@ impl Rendering {
                 workbook.input_text(sheet, key).into()
             }
             (Rendering::Formulas, None) => Value::Null,
+            (Rendering::Explained, _) if let Some(error) = values.explained_error(workbook, sheet, key) => {
+                error.into()
+            }
             _ => values.json(sheet, key),
         }
     }

@@ -253,3 +253,18 @@ fn file_upload_replaces_spreadsheet() {
         assert_eq!(copy["values"], json!([["all", "=SUM(B1:B2)"]]), "{format}");
     }
 }
+
+#[test]
+fn errors_can_be_read_with_their_causes() {
+    let stage = setup();
+    write(
+        &stage.service,
+        "shop/values/A1",
+        &[],
+        json!({ "values": [["=1/0", "=A1+1", "=MATCH(7,D1,0)", "=2"]] }),
+    );
+    assert_eq!(
+        values(&stage.service, "B1:D1?as=explained"),
+        json!([["#DIV/0! Division by zero. The error began in A1", "#N/A MATCH found no match", 2]])
+    );
+}

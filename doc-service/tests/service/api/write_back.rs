@@ -62,7 +62,7 @@ fn writing_back_content_changes_nothing() {
         assert_eq!(etag(&send(method, path, body.clone())), etag(&created), "{method} {path} {body}");
     };
 
-    for rendering in ["computed", "shown", "formulas"] {
+    for rendering in ["computed", "shown", "formulas", "explained"] {
         let mut cells = read(service, &format!("shop/values/Last%20year?as={rendering}")).json();
         assert_unchanged("PUT", "values/Last%20year", cells.clone());
         cells["do"] = "set_values".into();

@@ -5,7 +5,7 @@ use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook};
 
-use crate::value::Values;
+use crate::value::{CalcValue, Values};
 
 /// The reason why a cell shows an error, or a hint about its formula.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, ts_rs::TS)]
@@ -29,6 +29,17 @@ impl Values {
             message: explanation.message(sheet.locale().decimal),
             function: explanation.function().unwrap_or_default(),
             origin: explanation.origin.and_then(|origin| address_from(sheet, origin, workbook)),
+        })
+    }
+
+    /// Returns a cell's error with its explanation in English, or `None` if the cell shows no error.
+    pub fn explained_error(&self, workbook: &Workbook, sheet: &Sheet, cell: CellKey) -> Option<String> {
+        let CalcValue::Error(code) = self.formula_value(sheet.id(), cell)? else { return None };
+        let CellExplanation { message, function, origin } = self.explanation(workbook, sheet, cell)?;
+        let cause = message.replace("{function}", function);
+        Some(match origin {
+            Some(origin) => format!("{code} {cause}. The error began in {origin}"),
+            None => format!("{code} {cause}"),
         })
     }
 }
