@@ -4,6 +4,7 @@ import { ChangeSet, Text, type TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'
 import * as Y from 'yjs'
 import { commands } from '../src/text/commands/commands'
+import { TextUndoManager } from '../src/text/editor/undo-manager'
 import { repair } from '../src/text/repair'
 import { TableMemory } from '../src/text/repair/memory'
 import { parseState } from './notation'
@@ -20,7 +21,7 @@ interface Round {
 class User {
   readonly doc = new Y.Doc()
   readonly text = this.doc.getText('content')
-  readonly undoManager = new Y.UndoManager(this.text, { captureTimeout: Infinity })
+  readonly undoManager = new TextUndoManager(this.text, { captureTimeout: Infinity })
   readonly memory = new TableMemory(this.text)
   outbox: Uint8Array[] = []
   isNotified = false

@@ -1,6 +1,7 @@
 //! Undo and redo for lists, such as a document's characters or a sheet's row and column order. It is
 //! implemented by the merge engine and preserves remote edits.
 
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,8 +10,11 @@ use parking_lot::Mutex;
 use shared::limits::UNDO_STEPS_MAX;
 use yrs::branch::Branch;
 use yrs::undo::{Options, StackItem, UndoManager};
+use yrs::{ClientID, ID, IdSet};
 
 use super::guard::{Document, EnginePanic, LOCAL};
+use super::update::parser::{BlockKind, Id};
+use super::update::{Update, UpdateLimits};
 
 /// Edits less than this many milliseconds apart form one undo step (Yjs `captureTimeout`).
 const STEP_MS: u64 = 500;
@@ -54,13 +58,23 @@ impl Undo {
         scope: &impl AsRef<Branch>,
         steps: impl IntoIterator<Item = ListUndoEntry>,
     ) -> Undo {
+        Undo::with_stacks(document, scope, steps.into_iter().map(|step| step.0).collect(), Vec::new())
+    }
+
+    fn with_stacks(
+        document: &Document,
+        scope: &impl AsRef<Branch>,
+        undo_stack: Vec<StackItem<()>>,
+        redo_stack: Vec<StackItem<()>>,
+    ) -> Undo {
         // Starts at 1, because the manager treats 0 as "never".
         let now_ms = Arc::new(AtomicU64::new(1));
         let clock = now_ms.clone();
         let mut manager = UndoManager::with_options(Options {
             capture_timeout_millis: STEP_MS,
             tracked_origins: [LOCAL.into(), AMENDMENT.into()].into(),
-            init_undo_stack: steps.into_iter().map(|step| step.0).collect(),
+            init_undo_stack: undo_stack,
+            init_redo_stack: redo_stack,
             timestamp: Arc::new(move || clock.load(Ordering::Relaxed)),
             ..Options::default()
         });
@@ -160,9 +174,76 @@ impl Undo {
         })
     }
 
+    /// Makes the remaining steps refer to the content that the `update` of an undo or redo has restored.
+    ///
+    /// Restored content is a copy with new ids. To undo the original insertion, the undo manager looks up
+    /// that copy, but would remove only its first part if it has been split since.
+    pub(crate) fn follow_copies(&mut self, document: &Document, scope: &impl AsRef<Branch>, update: &[u8]) {
+        let copies = Copies::in_update(update);
+        if copies.originals.is_empty() {
+            return;
+        }
+        let follow = |step: &StackItem<()>| {
+            StackItem::new(
+                document.doc().guid(),
+                step.deletions().clone(),
+                copies.substitute(step.insertions()),
+            )
+        };
+        let undo_stack = self.manager.undo_stack().iter().map(follow).collect();
+        let redo_stack = self.manager.redo_stack().iter().map(follow).collect();
+        *self = Undo::with_stacks(document, scope, undo_stack, redo_stack);
+    }
+
     /// Leaks the undo manager of a broken document, because dropping the manager would block on the
     /// document's lock.
     pub fn leak(&mut self) {
         std::mem::forget(std::mem::replace(&mut self.manager, UndoManager::new()));
     }
+}
+
+/// The content that one undo or redo has restored.
+#[derive(Default)]
+struct Copies {
+    originals: IdSet,
+    /// The first id and the length of each copy, by the first id of its original.
+    blocks: BTreeMap<Id, (Id, u32)>,
+}
+
+impl Copies {
+    fn in_update(update: &[u8]) -> Copies {
+        let mut copies = Copies::default();
+        for block in Update::parse(update, UpdateLimits::DOCUMENT).unwrap_or_default().blocks {
+            // A copy is inserted directly before its original.
+            if let BlockKind::Item { right_origin: Some(original), .. } = block.kind {
+                copies.originals.insert(engine_id(original), block.len);
+                copies.blocks.insert(original, (block.id, block.len));
+            }
+        }
+        copies
+    }
+
+    /// Returns the set with each original replaced by its copy.
+    fn substitute(&self, ids: &IdSet) -> IdSet {
+        let mut substituted = ids.diff(&self.originals);
+        for (client, ranges) in ids.intersect(&self.originals).iter() {
+            let id = |clock| Id { client: client.get(), clock };
+            for range in ranges.iter() {
+                let earlier = self.blocks.range(id(0)..id(range.end)).rev();
+                for (original, (copy, len)) in
+                    earlier.take_while(|(first, (_, len))| first.clock + len > range.start)
+                {
+                    let start = range.start.max(original.clock);
+                    let end = range.end.min(original.clock + len);
+                    let clock = copy.clock + (start - original.clock);
+                    substituted.insert(engine_id(Id { clock, ..*copy }), end - start);
+                }
+            }
+        }
+        substituted
+    }
+}
+
+fn engine_id(id: Id) -> ID {
+    ID::new(ClientID::new(id.client), id.clock)
 }

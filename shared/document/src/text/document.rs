@@ -382,6 +382,9 @@ impl TextDocument {
         let had_insertions = self.undo.has_insertions(direction);
         let outcome = self.undo.apply_step(direction, &mut self.document);
         let update = self.check_outcome(outcome)?;
+        if let Some(update) = &update {
+            self.undo.follow_copies(&self.document, &self.content, update);
+        }
         let steps = self.take_observed()?;
         Ok(update.map(|update| TextChange { update, steps, had_insertions }))
     }

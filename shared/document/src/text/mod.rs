@@ -93,3 +93,5 @@ pub fn words(mut text: &str) -> Vec<&str> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod undo_tests;

@@ -17,7 +17,7 @@ import {
 import { tags } from '@lezer/highlight'
 import { yCollab, yUndoManagerKeymap } from 'y-codemirror.next'
 import type { Awareness } from 'y-protocols/awareness'
-import * as Y from 'yjs'
+import type * as Y from 'yjs'
 import { messages } from '../../messages'
 import { bindings } from '../commands/commands'
 import { gridEditing } from '../commands/grid'
@@ -31,6 +31,7 @@ import type { TextFormat } from '../syntax/languages'
 import { markdown } from '../syntax/markdown'
 import { carets } from './carets'
 import { undoByWords, undoOnlyWithFocus } from './undo'
+import { TextUndoManager } from './undo-manager'
 
 /** Colors and weights are in `style/text.css`. */
 const highlighting = HighlightStyle.define([
@@ -81,7 +82,7 @@ export class Editor {
 
   constructor(options: EditorOptions) {
     const { text, awareness } = options
-    this.undoManager = new Y.UndoManager(text)
+    this.undoManager = new TextUndoManager(text)
     this.figures = new Figures(options.id, () => this.view.requestMeasure())
     const onDuplicate = (): void => showNotice(this.view, messages.figures.duplicated)
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
