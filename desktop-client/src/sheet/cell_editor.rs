@@ -15,14 +15,8 @@ use super::selection::Direction;
 pub enum CellEditOutcome {
     /// Stores the text as the cell's new content and moves the selection in the given direction, if any.
     Commit(Option<Direction>),
-    /// An arrow key was pressed while overwriting a cell. It selects a cell reference if the formula expects
-    /// one, and otherwise acts like [`CellEditOutcome::Commit`].
-    Arrow {
-        /// Direction of the key.
-        way: Direction,
-        /// True if Shift is pressed.
-        extend: bool,
-    },
+    /// An arrow key was pressed while overwriting a cell. Commits the text and moves to the adjacent cell.
+    Arrow(Direction),
     /// Cancels the edit, leaving the cell unchanged.
     Cancel,
 }
@@ -83,6 +77,11 @@ impl CellEditor {
     /// Returns true while a cell is being edited.
     pub fn is_editing(&self) -> bool {
         self.mode.get() != Mode::Idle
+    }
+
+    /// Returns true if navigation keys act on the grid instead of moving the caret.
+    pub fn is_overwriting(&self) -> bool {
+        self.mode.get() == Mode::Replace
     }
 
     /// Starts an in-cell edit. If `typed` is given, it replaces the cell's content. Otherwise the existing
@@ -161,20 +160,19 @@ fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutc
         Key::Return | Key::KP_Enter => Direction::Down,
         Key::ISO_Left_Tab => Direction::Left,
         Key::Tab => Direction::Right,
-        _ if mode == Mode::Replace => {
-            return Some(CellEditOutcome::Arrow { way: arrow(key)?, extend: shift });
-        }
+        _ if mode == Mode::Replace => return arrow(key).map(CellEditOutcome::Arrow),
         _ => return None,
     };
     Some(CellEditOutcome::Commit(Some(way)))
 }
 
+/// Returns the direction of an arrow key.
 pub(super) fn arrow(key: Key) -> Option<Direction> {
     match key {
-        Key::Up => Some(Direction::Up),
-        Key::Down => Some(Direction::Down),
-        Key::Left => Some(Direction::Left),
-        Key::Right => Some(Direction::Right),
+        Key::Up | Key::KP_Up => Some(Direction::Up),
+        Key::Down | Key::KP_Down => Some(Direction::Down),
+        Key::Left | Key::KP_Left => Some(Direction::Left),
+        Key::Right | Key::KP_Right => Some(Direction::Right),
         _ => None,
     }
 }
@@ -186,7 +184,7 @@ mod tests {
     #[test]
     fn arrow_keys_commit_the_edit_only_in_overwrite_mode() {
         let none = ModifierType::empty();
-        let left = CellEditOutcome::Arrow { way: Direction::Left, extend: false };
+        let left = CellEditOutcome::Arrow(Direction::Left);
         assert_eq!(outcome(Mode::Replace, Key::Left, none), Some(left));
         assert_eq!(outcome(Mode::Replace, Key::a, none), None);
         assert_eq!(outcome(Mode::Change, Key::Left, none), None);

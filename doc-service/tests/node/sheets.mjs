@@ -250,6 +250,11 @@ const requests = {
     await until('the formula has followed', async () => (await bar(ben).inputValue()) === '=SUM(J10:J12)')
     await ben.keyboard.press('Enter')
     await bothShow('J13', '60')
+    // All navigation keys work while pointing.
+    await ben.keyboard.type('=SUM(')
+    for (const key of ['ArrowUp', 'Control+Shift+ArrowUp', ',', 'Control+Home', ')']) await ben.keyboard.press(key)
+    await until('the keys have selected both ranges', async () => (await bar(ben).inputValue()) === '=SUM(J10:J13,A1)')
+    await ben.keyboard.press('Escape')
     await ben.keyboard.press('ArrowUp')
     for (let row = 0; row < 3; row++) await ben.keyboard.press('Shift+ArrowUp')
     await ben.keyboard.press('Delete')
@@ -358,6 +363,12 @@ const requests = {
     await button('Paint format').click()
     await cell(ana, 'B3').click()
     await until('the format is painted', async () => (await cell(ana, 'B3').textContent()).endsWith('%'))
+
+    await goTo(ana, 'H9')
+    for (const key of ['=', 'Control+PageUp', 'ArrowDown']) await ana.keyboard.press(key)
+    await until('the formula points at the previous sheet', async () => /^=.+!A2$/.test(await bar(ana).inputValue()))
+    await ana.keyboard.press('Escape')
+    await shows(ana, 'F4', '6')
 
     await goTo(ana, 'A1')
     for (const key of ['Control+Shift+L', 'Alt+ArrowDown']) await ana.keyboard.press(key)

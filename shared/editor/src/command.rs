@@ -371,6 +371,8 @@ impl Command {
             return true;
         }
         match (&self.operation, SheetScope::new(workbook, &self.sheet)) {
+            // In the apps, a chart covers the results that the user currently sees.
+            (Operation::InsertChart { .. }, _) => true,
             (Operation::UpdateRecords { table, batch }, Ok(scope)) => {
                 batch.rendering.is_none() && records::updates_formula(&scope, table, batch)
             }

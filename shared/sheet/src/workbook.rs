@@ -384,6 +384,15 @@ impl Sheet {
         &self.repeated
     }
 
+    /// Returns a copy in which these cells have other content. The copy belongs to no document.
+    pub fn with_cells(&self, cells: impl Iterator<Item = (CellKey, Cell)>) -> Sheet {
+        let mut copy = self.clone();
+        for (key, cell) in cells {
+            copy.cells.insert(key, cell);
+        }
+        copy
+    }
+
     /// Returns true if changing one cell can affect the formatting of others.
     pub fn has_cross_cell_rules(&self) -> bool {
         self.rules.iter().any(|stored| stored.rule.test.compares_cells())

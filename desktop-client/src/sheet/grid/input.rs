@@ -10,6 +10,7 @@ use rustidocs_sheet::{Axis, CellRange};
 use super::hit::{GridPart, part_at};
 use super::model::{Model, ROW_HEIGHT};
 use super::{DimensionEvent, Grid, GridEvent, decorations};
+use crate::sheet::cell_editor::arrow;
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::is_text_input;
@@ -389,7 +390,9 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         grid.step(way);
         return true;
     }
-    if let Some(selection) = selection_after_key(grid, key, control, shift) {
+    if let Some(selection) =
+        selection_after_key(grid, grid.read(|model| model.selection), key, control, shift)
+    {
         grid.select(selection);
         return true;
     }
@@ -459,17 +462,6 @@ fn open_context_menu(grid: &Grid) -> GridEvent {
     GridEvent::Menu(part, within(x, grid.width()), within(y + height, grid.height()))
 }
 
-/// The direction of an arrow key.
-fn arrow(key: Key) -> Option<Direction> {
-    match key {
-        Key::Up | Key::KP_Up => Some(Direction::Up),
-        Key::Down | Key::KP_Down => Some(Direction::Down),
-        Key::Left | Key::KP_Left => Some(Direction::Left),
-        Key::Right | Key::KP_Right => Some(Direction::Right),
-        _ => None,
-    }
-}
-
 /// Returns the direction in which Enter or Tab moves the selection.
 fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
     match key {
@@ -483,11 +475,9 @@ fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
 
 /// Returns the number of rows that Page Up or Page Down moves by, including rows hidden by a filter. `way` is
 /// 1 for down and -1 for up.
-fn page_rows(grid: &Grid, extend: bool, way: f64) -> usize {
+fn page_rows(grid: &Grid, from: usize, way: f64) -> usize {
     let seen = grid.viewport().0;
     grid.read(|model| {
-        let Selection { active, extent } = model.selection;
-        let from = if extend { extent.row } else { active.row };
         let length = model.rows.offset(seen.end) - model.rows.offset(seen.start) - 2.0 * ROW_HEIGHT;
         let to = model.rows.index_at(model.rows.offset(from) + way * length.max(0.0));
         to.map_or(1, |to| to.abs_diff(from).max(1))
@@ -495,30 +485,40 @@ fn page_rows(grid: &Grid, extend: bool, way: f64) -> usize {
 }
 
 /// Returns the new selection after a key press, or `None` if the key does not move the selection.
-fn selection_after_key(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection> {
+pub(super) fn selection_after_key(
+    grid: &Grid,
+    selection: Selection,
+    key: Key,
+    control: bool,
+    shift: bool,
+) -> Option<Selection> {
+    let Selection { active, extent } = selection;
+    let from = if shift { extent } else { active };
     if key == Key::Home {
         return Some(grid.read(|model| {
-            let Selection { active, extent } = model.selection;
-            let from = if shift { extent } else { active };
             let row = if control { model.rows.index_at(0.0).unwrap_or(0) } else { from.row };
             let home = Position { row, col: model.cols.index_at(0.0).unwrap_or(0) };
             Selection { active: if shift { active } else { home }, extent: home }
         }));
     }
     let (direction, distance, extend) = match key {
-        Key::Page_Up if !control => (Direction::Up, page_rows(grid, shift, -1.0), shift),
-        Key::Page_Down if !control => (Direction::Down, page_rows(grid, shift, 1.0), shift),
+        Key::Page_Up if !control => (Direction::Up, page_rows(grid, from.row, -1.0), shift),
+        Key::Page_Down if !control => (Direction::Down, page_rows(grid, from.row, 1.0), shift),
         key => (arrow(key)?, 1, shift),
     };
     Some(grid.read(|model| {
-        let moved = model.merges.move_selection(model.selection, direction, distance, extend, model.size());
-        skip_hidden(model, moved, direction, extend)
+        let moved = model.merges.move_selection(selection, direction, distance, extend, model.size());
+        next_visible(model, moved, direction, extend).unwrap_or(selection)
     }))
 }
 
 /// Moves a selection past hidden rows or columns. The selection is unchanged if all remaining rows or columns
 /// are hidden.
 pub(super) fn skip_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
+    next_visible(model, moved, direction, extend).unwrap_or(model.selection)
+}
+
+fn next_visible(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Option<Selection> {
     let is_hidden = |selection: &Selection| {
         let at = if extend { selection.extent } else { selection.active };
         let cell = model.merges.at(at).unwrap_or(CellRange::cell(at));
@@ -535,11 +535,11 @@ pub(super) fn skip_hidden(model: &Model, moved: Selection, direction: Direction,
     while is_hidden(&next) {
         let further = next.move_by(direction, 1, extend, model.size());
         if further == next {
-            return model.selection;
+            return None;
         }
         next = further;
     }
-    next
+    Some(next)
 }
 
 #[cfg(test)]

@@ -115,11 +115,18 @@ impl Grid {
 
     /// Handles [`GridEvent::End`]. `used` is the number of rows and columns up to the last filled cell.
     pub fn select_end(&self, used: Position, last_row: bool, extend: bool) {
-        let selection = self.read(|model| model.selection);
-        let from = if extend { selection.extent } else { selection.active };
-        let row = if last_row { used.row.saturating_sub(1) } else { from.row };
-        let extent = Position { row, col: used.col.saturating_sub(1) };
-        self.select(Selection { active: if extend { selection.active } else { extent }, extent });
+        self.select(self.read(|model| model.selection).move_to_end(used, last_row, extend));
+    }
+
+    /// Returns the cells that an arrow key, Home, Page Up or Page Down leads to, or `None` for another key.
+    pub fn navigate(
+        &self,
+        from: Selection,
+        key: gtk::gdk::Key,
+        control: bool,
+        shift: bool,
+    ) -> Option<Selection> {
+        input::selection_after_key(self, from, key, control, shift)
     }
 
     /// Updates the model and redraws.

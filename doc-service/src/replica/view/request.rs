@@ -53,11 +53,13 @@ pub enum ViewRequest {
     Viewport { sheet: String, rows: [usize; 2], cols: [usize; 2] },
     /// Selects cells. The reply has the active cell's `content` and a `summary`.
     Select { sheet: String, range: RangeRef },
-    /// Moves to the edge of a block of cells. The reply is `select`.
+    /// Moves to the edge of a block of cells, starting at `from` or else at the selection. The reply is `select`.
     Jump {
         way: Direction,
         #[serde(default)]
         extend: bool,
+        #[cfg_attr(test, ts(optional))]
+        from: Option<RangeRef>,
     },
     /// Finds the next cell that displays a string. The reply is `select` and `found`.
     Find {

@@ -32,6 +32,8 @@ interface Page {
   request: (request: SheetRequest) => void
   hasPendingCommands: () => boolean
   select: (selection: Selection, reveals: boolean) => void
+  /** Inserts a reference into the formula being edited. */
+  point: (selection: Selection) => void
   /** Switches to a sheet. */
   show: (sheet: string) => void
   addSheet: () => void
@@ -64,6 +66,39 @@ export class SheetKeyboard {
     )
   }
 
+  /** Applies a navigation key to the cells that a formula points at. Returns false for any other key. */
+  point(event: KeyboardEvent): boolean {
+    const { model, editor } = this.page
+    const { key, shiftKey } = event
+    if (event.altKey || key === 'Enter' || key === 'Tab') return false
+    const { active, extent } = editor.pointedAt ?? { active: model.selection.active, extent: model.selection.active }
+    // Unless it is being extended, a range collapses to the cell at its moving end.
+    const from = { active: shiftKey ? active : extent, extent }
+    const way = jump(event)
+    const moved = moveSelection(event, model, this.pageHeight, from)
+
+    if (way !== null)
+      this.page.request({ do: 'jump', way, extend: shiftKey, from: [model.name(from.active), model.name(extent)] })
+    else if (moved !== null) this.page.point(moved)
+    else if (key === 'PageUp' || key === 'PageDown') this.switchSheet(key === 'PageUp' ? -1 : 1)
+    else return false
+    return true
+  }
+
+  /** The Page Down distance, in pixels. */
+  private get pageHeight(): number {
+    const { rows } = this.page.model
+    const visible = this.page.grid.visible()
+    return rows.offset(visible.bottom) - rows.offset(visible.top + 1)
+  }
+
+  private switchSheet(by: 1 | -1): void {
+    const { model } = this.page
+    const tabs = model.tabs.filter(({ properties }) => !properties?.hidden)
+    const tab = tabs[tabs.findIndex(({ id }) => id === model.view.sheet) + by]
+    if (tab !== undefined) this.page.show(tab.id)
+  }
+
   private onKeyDown(event: KeyboardEvent): void {
     const { model, actions } = this.page
     // IME keystrokes deliver their text later.
@@ -77,9 +112,7 @@ export class SheetKeyboard {
     const { key, shiftKey, altKey } = event
     const control = event.ctrlKey || event.metaKey
     const way = jump(event)
-    const visible = this.page.grid.visible()
-    const pageHeight = model.rows.offset(visible.bottom) - model.rows.offset(visible.top + 1)
-    const to = (): Selection | null => (altKey ? null : moveSelection(event, model, pageHeight))
+    const to = (): Selection | null => (altKey ? null : moveSelection(event, model, this.pageHeight))
     const move = (): void => this.page.select(this.page.tabRun.after(key, model.selection.active, to() ?? model.selection), true)
     if (way !== null) this.page.request({ do: 'jump', way, extend: shiftKey })
     // The last edit may have changed where the data ends.
@@ -148,12 +181,9 @@ export class SheetKeyboard {
         this.page.select(shift ? wholeLines(model, 'rows', 0, model.rows.count - 1) : selectedLines(model, 'cols'), false)
         break
       case 'pageup':
-      case 'pagedown': {
-        const tabs = model.tabs.filter(({ properties }) => !properties?.hidden)
-        const at = tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
-        if (tabs[at] !== undefined) this.page.show(tabs[at].id)
+      case 'pagedown':
+        this.switchSheet(key === 'pageup' ? -1 : 1)
         break
-      }
       default:
         return false
     }

@@ -138,7 +138,7 @@ export class SheetPage {
       needsContent: () => this.input.withContent(),
       onResize: () => this.input.placeEditor(),
       caretMoved: () => this.connection.isOpen && this.input.followEditor({ layout_id: this.model.layout }),
-      pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
+      pointWith: event => keyboard.point(event),
     })
     this.editor.help.names = () => this.model.names
     this.grid = new Grid(this.model, document.title, () => {
@@ -257,6 +257,7 @@ export class SheetPage {
     })
     root.append(this.connection.journal.banner)
     this.parts.push(this.connection.journal.banner)
+    const keyboard = this.keyboard()
     this.stops = [
       session.onUserChange(() => this.sendUser()),
       follow(this.grid, this.model, {
@@ -269,7 +270,7 @@ export class SheetPage {
         resize: (axis, at, pixels) => this.actions.resize(axis, at, pixels),
         lines: this.tables,
       }),
-      this.keyboard().listen(),
+      keyboard.listen(),
       this.listen(),
     ]
     this.nameBox.value = cellName(this.model.selection.active)
@@ -330,7 +331,9 @@ export class SheetPage {
     this.cellTools.applyUpdate(update)
     if (update.view !== undefined && update.view.sheet !== before.sheet) this.onSheetChange(before.sheet)
     else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.sendSelection()
-    if (update.select !== undefined) {
+    if (update.select !== undefined && this.editor.expectsReference) {
+      this.pick({ active: update.select[0], extent: update.select[1] }, true)
+    } else if (update.select !== undefined) {
       this.select({ active: update.select[0], extent: update.select[1] }, false)
       // The far corner of an entire row or column is at the end of the sheet.
       this.grid.reveal(update.select[0])
@@ -554,7 +557,8 @@ export class SheetPage {
       request: request => this.request(request),
       hasPendingCommands: () => this.connection.pendingCommands.length > 0,
       select: (selection, reveals) => this.select(selection, reveals),
-      show: sheet => this.show(sheet),
+      point: selection => this.pick(selection, true),
+      show: sheet => this.show(sheet, () => this.focus()),
       addSheet: () => this.addSheet(),
       openFind: () => this.find.open(this.canWrite),
       focusNameBox: () => this.nameBox.focus(),

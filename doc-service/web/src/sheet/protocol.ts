@@ -220,7 +220,7 @@ export type VerticalAlign = "top" | "middle" | "bottom";
 export type ViewRequest = { "do": "person", name: string, color: string | null, device: string | null, locale: string | null, year: number | null, dark: boolean, }
   | { "do": "look", sheet: string, rows: [number, number], cols: [number, number], }
   | { "do": "select", sheet: string, range: RangeRef, }
-  | { "do": "jump", way: ArrowDirection, extend: boolean, }
+  | { "do": "jump", way: ArrowDirection, extend: boolean, from?: RangeRef, }
   | { "do": "find", back: boolean, here: boolean, find: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
   | { "do": "go", name: string, }
   | { "do": "draft", sheet: string, text: string, marks: [number, number, number], }

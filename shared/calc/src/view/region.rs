@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use rustidocs_sheet::{CellRange, Position, Selection, Sheet};
+use rustidocs_sheet::{Cell, CellRange, Position, Selection, Sheet};
 
 use crate::value::{CalcValue, Values};
 
@@ -32,6 +32,22 @@ impl Region {
 type FilledPositions = HashMap<usize, Vec<usize>, FixedState>;
 
 impl Values {
+    /// Returns a copy of a sheet in which spilled cells and the results of formulas are constants. Whatever
+    /// looks for the edges of the data must use it, or it would stop at the first cell of an array.
+    pub fn as_constants(&self, sheet: &Sheet) -> Sheet {
+        let constants = self.cells(sheet.id()).filter_map(|key| {
+            let cell = match self.cell_value(sheet, key) {
+                CalcValue::Nothing => return None,
+                CalcValue::Number(number) => Cell::Number(number),
+                CalcValue::Bool(value) => Cell::Bool(value),
+                CalcValue::Text(text) => Cell::Text(text.into()),
+                CalcValue::Error(code) => Cell::Formula(format!("={code}").into()),
+            };
+            Some((key, cell))
+        });
+        sheet.with_cells(constants)
+    }
+
     /// Returns the table around the selection. If several rows are selected, but not whole columns, the table
     /// is limited to those rows. Frozen rows above the table are excluded, except for the last one, which
     /// becomes the header. A filter's header row is always treated as a header. Returns `None` if all cells

@@ -210,8 +210,8 @@ impl Execution<'_> {
 
             // Charts
             Operation::InsertChart { range, more, kind, title } => {
-                let insert = steps::chart_insertion(&scope, &range, &more)?;
-                return self.insert_chart(&insert, kind, title);
+                let ranges = steps::chart_ranges(&scope, &range, &more)?;
+                return self.insert_chart(&ranges, kind, title);
             }
             Operation::ChangeChart { chart, change } => steps::change_chart(&scope, chart, change)?,
             Operation::DeleteChart { chart } => SheetAction::Chart(ChartAction::Delete(chart)),

@@ -76,7 +76,7 @@ impl Execution<'_> {
     pub(super) fn autofill_down(&mut self, from: &RangeRef) -> CommandResult {
         let scope = self.scope()?;
         let from = scope.sheet.merged_ranges().expand_range(scope.range(from)?);
-        match scope.sheet.autofill_end_row(from) {
+        match self.values.as_constants(scope.sheet).autofill_end_row(from) {
             Some(last_row) => self.autofill(from, CellRange { last_row, ..from }.into(), false),
             None => Ok(CommandOutcome::default()),
         }
@@ -268,10 +268,10 @@ impl Execution<'_> {
         Ok(with_new_sheet(id, edit))
     }
 
-    /// Performs a [`chart_insertion`], and sets the new chart's type and title.
+    /// Inserts a chart for the [selected ranges](chart_ranges), and sets its type and title.
     pub(super) fn insert_chart(
         &mut self,
-        insert: &SheetAction,
+        ranges: &[CellRange],
         kind: Option<ChartKind>,
         title: Option<String>,
     ) -> CommandResult {
@@ -279,7 +279,8 @@ impl Execution<'_> {
             return Err(reject(ErrorCode::Invalid, "this kind of chart does not plot data").at("/kind"));
         }
         let before: Vec<String> = self.scope()?.sheet.charts().map(|(id, _)| id.to_owned()).collect();
-        let mut outcome = self.perform(insert)?;
+        let shown = self.values.as_constants(self.scope()?.sheet);
+        let mut outcome = CommandOutcome::from(self.document.insert_chart(&shown, ranges)?);
         let charts = self.scope()?.sheet.charts();
         outcome.new_chart = charts.map(|(id, _)| id.to_owned()).find(|id| !before.contains(id));
 
@@ -292,17 +293,12 @@ impl Execution<'_> {
     }
 }
 
-pub(super) fn chart_insertion(
+pub(super) fn chart_ranges(
     scope: &SheetScope<'_>,
     range: &RangeRef,
     more: &[RangeRef],
-) -> Result<SheetAction, CommandRejection> {
-    if more.is_empty() {
-        return Ok(SheetAction::Chart(ChartAction::Insert(scope.range(range)?)));
-    }
-    let ranges = more.iter().chain([range]).take(CHART_SERIES_MAX + 1);
-    let ranges = ranges.map(|range| scope.range(range)).collect::<Result<_, _>>()?;
-    Ok(SheetAction::Chart(ChartAction::InsertApart(ranges)))
+) -> Result<Vec<CellRange>, CommandRejection> {
+    more.iter().chain([range]).take(CHART_SERIES_MAX + 1).map(|range| scope.range(range)).collect()
 }
 
 pub(super) fn change_chart(

@@ -5,6 +5,7 @@ mod conflicts;
 mod duplicates;
 mod filters;
 mod intent;
+mod neighbors;
 mod paste;
 mod public;
 mod records;

@@ -26,17 +26,8 @@ impl SheetDocument {
     ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         match action {
-            ChartAction::Insert(range) => {
-                let mut chart = new_chart(here, *range);
-                // If the user selected the rows explicitly, include all of them.
-                if range.cell_count() == 1 || range.rows() == here.rows().len() {
-                    chart.data = chart.data.map(|list| self.workbook.without_totals(here, list));
-                }
-                self.add_chart(sheet, chart)
-            }
-            ChartAction::InsertApart(ranges) => {
-                self.add_chart(sheet, new_multi_range_chart(here, ranges).ok_or(EditError::Beyond)?)
-            }
+            ChartAction::Insert(range) => self.insert_chart(&here.clone(), &[*range]),
+            ChartAction::InsertApart(ranges) => self.insert_chart(&here.clone(), ranges),
             ChartAction::Change(id, change) => {
                 let (chart, mut change) = (here.chart(id).ok_or(EditError::NoChart)?, (**change).clone());
                 if !chart.series.is_empty() && (change.data.is_some() || change.layout.is_some()) {
@@ -64,6 +55,27 @@ impl SheetDocument {
                 Ok(edit)
             }
         }
+    }
+
+    /// Inserts a chart for the selected ranges. Its data and headers are detected in `shown`, a copy of the
+    /// sheet that may have [the results of its formulas](Sheet::with_cells).
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`EditError::TooLarge`] if the sheet has too many charts, or [`EditError::Beyond`] if there
+    /// is no valid range. Also fails if the sheet does not exist or the document is corrupt.
+    pub fn insert_chart(&mut self, shown: &Sheet, ranges: &[CellRange]) -> Result<SheetEdit, EditError> {
+        let [range] = ranges else {
+            return self
+                .add_chart(shown.id(), new_multi_range_chart(shown, ranges).ok_or(EditError::Beyond)?);
+        };
+        let here = self.sheet(shown.id())?;
+        let mut chart = new_chart(shown, *range);
+        // If the user selected the rows explicitly, include all of them.
+        if range.cell_count() == 1 || range.rows() == here.rows().len() {
+            chart.data = chart.data.map(|list| self.workbook.without_totals(here, list));
+        }
+        self.add_chart(shown.id(), chart)
     }
 
     /// Adds a chart with these properties.

@@ -7,6 +7,7 @@ use shared::limits::{FROZEN_LINES_MAX, SHEET_LINES_AT_ONCE_MAX};
 use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn, TransactionMut};
 
 use super::{Axis, EditError};
+use crate::action::DimensionRange;
 use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
@@ -19,8 +20,8 @@ const SIZE: &str = "h";
 const FROZEN: &str = "z";
 
 impl SheetDocument {
-    /// Inserts empty rows or columns, starting at position `at`. Does nothing if there would be no visible
-    /// effect.
+    /// Inserts empty rows or columns, starting at position `at`. They inherit a neighbor's formatting. Does
+    /// nothing if there would be no visible effect.
     ///
     /// # Errors
     ///
@@ -45,8 +46,9 @@ impl SheetDocument {
         match before {
             Some(_) if axis == Axis::Row && count > 0 => self.insert_rows(&mut edit, sheet, at, count)?,
             Some(before) => self.insert_before(&mut edit, sheet, axis, before, count)?,
-            None => {}
+            None => return Ok(edit),
         }
+        self.inherit_styles(&mut edit, sheet, DimensionRange { axis, at, count })?;
         Ok(edit)
     }
 

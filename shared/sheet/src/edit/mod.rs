@@ -4,6 +4,7 @@
 //! # Layout
 //!
 //! - `cells`: cell contents. `styles`: cell styles. `inherited_formats`: formula number formats.
+//! - `inserted_styles`: the formatting of new rows and columns.
 //! - `formatting`: colors, borders, alignment. `rules`: conditional formats. `merges`: merged cells.
 //! - `dimensions`: rows and columns. `sheets`: sheets. `names`: defined names. `charts`: charts.
 //! - `tables`: creates and expands tables. `duplicate`: duplicates a sheet.
@@ -30,6 +31,7 @@ mod filters;
 mod formatting;
 mod import;
 mod inherited_formats;
+mod inserted_styles;
 mod merges;
 mod names;
 mod notes;

@@ -102,6 +102,13 @@ impl Selection {
         self.move_to(to, extend)
     }
 
+    /// Moves to the last used column, and optionally to the last used row. `used` is the number of rows and
+    /// columns up to the last filled cell.
+    pub fn move_to_end(self, used: Position, last_row: bool, extend: bool) -> Selection {
+        let row = if last_row { used.row.saturating_sub(1) } else { self.moving_corner(extend).row };
+        self.move_to(Position { row, col: used.col.saturating_sub(1) }, extend)
+    }
+
     fn moving_corner(self, extend: bool) -> Position {
         if extend { self.extent } else { self.active }
     }

@@ -96,10 +96,21 @@ impl Binding {
 
     /// Moves the selection to the edge of a block of filled cells.
     fn jump(self: &Rc<Self>, direction: Direction, extend: bool) {
-        let selection = self.selection();
-        if let Some(moved) = self.with_sheet(|_, sheet| sheet.jump(selection, direction, extend)) {
-            self.parts.grid.select(self.parts.grid.skip_hidden(moved, direction, extend));
+        if let Some(moved) = self.edge_of_data(self.selection(), direction, extend) {
+            self.parts.grid.select(moved);
         }
+    }
+
+    /// Returns the cells that Ctrl and an arrow key lead to.
+    pub(crate) fn edge_of_data(
+        &self,
+        from: Selection,
+        direction: Direction,
+        extend: bool,
+    ) -> Option<Selection> {
+        let values = self.latest_values();
+        let moved = self.with_sheet(|_, sheet| values.as_constants(sheet).jump(from, direction, extend))?;
+        Some(self.parts.grid.skip_hidden(moved, direction, extend))
     }
 
     pub(crate) fn resize(self: &Rc<Self>, part: GridPart, pixels: f64) {

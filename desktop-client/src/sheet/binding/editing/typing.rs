@@ -65,8 +65,8 @@ impl Binding {
                 self.update_formula_bar();
                 self.focus();
             }
-            CellEditOutcome::Arrow { way, extend } => {
-                if !self.insert_adjacent_reference(way, extend) && self.commit() {
+            CellEditOutcome::Arrow(way) => {
+                if self.commit() {
                     self.return_to_edited_cell(home);
                     self.focus();
                     let moved = self.parts.grid.read(|model| {

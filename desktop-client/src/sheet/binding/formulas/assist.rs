@@ -165,7 +165,7 @@ impl Binding {
             Key::Tab | Key::Return | Key::KP_Enter if plain && offers => self.complete(),
             Key::F4 if plain => self.toggle_absolute(),
             Key::F2 if plain => self.parts.editor.toggle_arrow_mode(),
-            _ => return false,
+            _ => return !alt && self.point_with_key(key, modifiers),
         }
         true
     }

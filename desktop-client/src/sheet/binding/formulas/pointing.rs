@@ -1,16 +1,18 @@
 //! Point mode: picking cells for the formula being typed.
 //!
-//! If the formula needs an operand at the caret, a click, a drag or an arrow key inserts a reference.
+//! If the formula needs an operand at the caret, a click, a drag or a navigation key inserts a reference.
 
 use std::rc::Rc;
 
+use gtk::gdk::{Key, ModifierType};
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_sheet::formula;
 
 use crate::sheet::binding::Binding;
-use crate::sheet::cell_editor::entry_has_focus;
-use crate::sheet::selection::{Direction, Selection};
+use crate::sheet::cell_editor::{arrow, entry_has_focus};
+use crate::sheet::grid::GridEvent;
+use crate::sheet::selection::Selection;
 
 /// The last reference inserted in point mode. Selecting another cell replaces this reference, unless the user
 /// has typed something in the meantime.
@@ -40,14 +42,28 @@ impl Binding {
         true
     }
 
-    /// Inserts a reference to the next cell in the given direction, starting from the last reference or the
-    /// edited cell. Returns false if the formula does not expect a reference.
-    pub(crate) fn insert_adjacent_reference(self: &Rc<Self>, way: Direction, extend: bool) -> bool {
-        let from = self.parts.grid.read(|model| model.pointed.unwrap_or(model.selection));
-        let size = self.parts.grid.read(|model| model.size());
+    /// Applies a navigation key to the last reference, or else starts one at the active cell. Returns false
+    /// for any other key, or if the formula does not expect a reference.
+    pub(crate) fn point_with_key(self: &Rc<Self>, key: Key, modifiers: ModifierType) -> bool {
+        let span = self.reference_span().filter(|_| self.parts.editor.is_overwriting());
+        let Some((start, end)) = span else { return false };
+        let control = modifiers.contains(ModifierType::CONTROL_MASK);
+        let extend = modifiers.contains(ModifierType::SHIFT_MASK);
+        let grid = &self.parts.grid;
+        let from = grid.read(|model| model.pointed.filter(|_| start < end).unwrap_or(model.selection));
         // Unless it is being extended, a range collapses to the cell at its moving end.
         let from = if extend { from } else { Selection::cell(from.extent) };
-        self.insert_reference(from.move_by(way, 1, extend, size))
+
+        let moved = match (key, arrow(key)) {
+            (Key::Page_Up | Key::Page_Down, _) if control => {
+                self.handle_grid_event(GridEvent::OtherSheet(if key == Key::Page_Up { -1 } else { 1 }));
+                return true;
+            }
+            (Key::End, _) => Some(from.move_to_end(self.used_extent(), control, extend)),
+            (_, Some(direction)) if control => self.edge_of_data(from, direction, extend),
+            _ => grid.navigate(from, key, control, extend),
+        };
+        moved.is_some_and(|moved| self.insert_reference(moved))
     }
 
     /// Returns true if clicking a cell would insert a reference into the formula being typed.

@@ -66,7 +66,7 @@ fn pressing_enter_after_tab_returns_to_the_starting_column() {
         }
         assert_eq!(fixture.active(), at("B3"));
         fixture.begin_edit("4");
-        fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Right, extend: false });
+        fixture.end_edit(CellEditOutcome::Arrow(Direction::Right));
         fixture.binding.parts.grid.step(Direction::Down);
         assert_eq!(fixture.active(), at("C4"), "an arrow key does not act like Tab");
     });

@@ -1,5 +1,6 @@
 //! Tests for selecting cell references while typing a formula, and for scrolling past the last row.
 
+use relm4::gtk::gdk::{Key, ModifierType};
 use rustidocs_sheet::{Axis, CellRange, Position};
 
 use crate::sheet::binding::testing::{SheetFixture, at, range};
@@ -63,14 +64,15 @@ fn arrow_keys_select_cells_when_a_reference_is_expected() {
     run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));
-        let arrow = |way, extend| fixture.end_edit(CellEditOutcome::Arrow { way, extend });
+        let press = |key, modifiers| fixture.binding.intercept_key(key, modifiers);
         fixture.begin_edit("=SUM(");
-        arrow(Direction::Up, false);
-        arrow(Direction::Left, false);
-        arrow(Direction::Down, true);
+        press(Key::Up, ModifierType::empty());
+        press(Key::Left, ModifierType::empty());
+        press(Key::Down, ModifierType::SHIFT_MASK);
         assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2");
         fixture.type_more(")");
-        arrow(Direction::Right, false);
+        assert!(!press(Key::Right, ModifierType::empty()));
+        fixture.end_edit(CellEditOutcome::Arrow(Direction::Right));
         assert_eq!(fixture.active(), at("C2"));
         assert_eq!(fixture.binding.parts.grid.read(|model| model.pointed), None);
     });
@@ -115,5 +117,33 @@ fn scroll_range_is_limited_to_used_cells() {
         assert_eq!(fixture.binding.summary(), "Sum 100010 · Average 2.00007999520029 · Count 50003");
         fixture.binding.insert(Axis::Row);
         assert_eq!(fixture.take_messages().len(), 1, "exceeding the row limit is reported");
+    });
+}
+
+#[test]
+fn all_navigation_keys_work_while_pointing() {
+    run_on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.binding.handle_tab_event(TabEvent::Add);
+        fixture.binding.handle_tab_event(TabEvent::Show(0));
+        fixture.type_into("B2", "=SEQUENCE(4)");
+        fixture.recalculate();
+        fixture.select(Selection::cell(at("B6")));
+        fixture.begin_edit("=SUM(");
+
+        let control = ModifierType::CONTROL_MASK;
+        for (key, modifiers, reference) in [
+            (Key::Up, ModifierType::empty(), "B5"),
+            (Key::Up, control | ModifierType::SHIFT_MASK, "B2:B5"),
+            (Key::Down, control, "B5"),
+            (Key::Home, ModifierType::SHIFT_MASK, "A5:B5"),
+            (Key::Home, control, "A1"),
+            (Key::End, control, "B5"),
+            (Key::Page_Down, control, "B5"),
+            (Key::Down, ModifierType::empty(), "Sheet2!A2"),
+        ] {
+            assert!(fixture.binding.intercept_key(key, modifiers));
+            assert_eq!(fixture.formula_bar_text(), format!("=SUM({reference}"), "{modifiers:?} {key:?}");
+        }
     });
 }

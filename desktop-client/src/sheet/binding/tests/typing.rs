@@ -1,5 +1,6 @@
 //! Tests for editing cells while another user changes the sheet.
 
+use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::{Axis, CellRange, Position};
 
@@ -207,7 +208,7 @@ fn references_stay_correct_while_editing_formula() {
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 2, 1));
         fixture.sync_from_ben();
         assert_eq!(fixture.formula_bar_text(), "=A10");
-        fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Down, extend: false });
+        fixture.binding.intercept_key(Key::Down, ModifierType::empty());
         assert_eq!(fixture.formula_bar_text(), "=A11", "pointing continues from the new position");
     });
 }

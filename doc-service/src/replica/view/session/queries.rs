@@ -99,10 +99,14 @@ impl SheetSession {
                 let cursor = scope.sheet.cursor(&selection);
                 self.people.update(client.awareness_id, |present| present.cursor = cursor);
             }
-            ViewRequest::Jump { way, extend } => {
+            ViewRequest::Jump { way, extend, from } => {
                 let selected = client.user.selected.as_ref().ok_or(CommandRejection::Gone)?;
-                let sheet = SheetScope::new(workbook, &selected.sheet)?.sheet;
-                let moved = sheet.jump(selected.positions(sheet).ok_or(CommandRejection::Gone)?, way, extend);
+                let scope = SheetScope::new(workbook, &selected.sheet)?;
+                let from = match from {
+                    Some(range) => scope.selection(&range)?,
+                    None => selected.positions(scope.sheet).ok_or(CommandRejection::Gone)?,
+                };
+                let moved = self.values.as_constants(scope.sheet).jump(from, way, extend);
                 client.stale.select = Some([pair(moved.active), pair(moved.extent)]);
             }
             ViewRequest::Find { query, back, here } => {

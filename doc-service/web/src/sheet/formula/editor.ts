@@ -28,8 +28,8 @@ interface Handlers {
   enter: (target: Target, text: string) => void
   /** Called with the key that ended the edit. */
   onEnd: (target: Target, step: Step, key: string) => void
-  /** Called when an arrow key selects the next cell to reference. */
-  pointOn: (way: NonNullable<Step>, extend: boolean) => void
+  /** Called for a key that may select the cells to reference. Returns false if it is no navigation key. */
+  pointWith: (event: KeyboardEvent) => boolean
   /** Called when the formula bar has focus but the cell's content has not loaded yet. */
   needsContent: () => void
   /** Called when the field needs to be repositioned. */
@@ -293,13 +293,13 @@ export class Editor {
     // Leave composition keys to the IME.
     if (event.isComposing || !this.isEditing) return
     const step = this.stepOf(event)
-    const arrow = this.mode === 'replace' ? ARROWS[event.key] : undefined
+    const canPoint = this.mode === 'replace' && this.expectsReference
     if (this.help.onKeyDown(event)) this.caretSeen = this.caret
     else if (event.key === 'Escape') this.cancel()
     else if (event.key === 'Enter' && event.altKey) this.insertLine()
     else if (event.key === 'F2') this.mode = this.mode === 'replace' ? 'change' : 'replace'
     else if (event.key === 'F4') this.cycleAbsolute()
-    else if (arrow && this.expectsReference) this.on.pointOn(arrow, event.shiftKey)
+    else if (canPoint && this.on.pointWith(event)) this.caretSeen = this.caret
     else if (step !== undefined) this.enter(step, event.key)
     else return
     event.preventDefault()

@@ -4,13 +4,12 @@
 import { FORMULA_BYTES_MAX, REFERENCE_COLORS, SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../../generated/constants'
 import { fill, h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
-import { next } from '../grid/keys'
 import { type Model, rectangle, type Selection } from '../model'
 import { columnName, parseCellName } from '../names'
 import type { Tab } from '../protocol'
 import type { CellPosition } from '../sync/requests'
 import { literalLength } from './caret'
-import type { Editor, Step } from './editor'
+import type { Editor } from './editor'
 
 /** A reference in the text of a formula. */
 interface Reference {
@@ -118,13 +117,6 @@ export class References {
     const before = model.referred
     model.referred = found.filter(({ sheetId }) => sheetId === model.view.sheet)
     if (before.length + model.referred.length > 0) this.grid.drawSelection()
-  }
-
-  /** Returns the cells to reference after an arrow key is pressed. */
-  next(way: NonNullable<Step>, extend: boolean): Selection {
-    const from = this.editor.pointedAt ?? { active: this.editor.cell!.at, extent: this.editor.cell!.at }
-    const to = next(this.model, from.extent, way)
-    return { active: extend ? from.active : to, extent: to }
   }
 
   /** A field has only one text color, so hide its text and overlay a colored copy. */

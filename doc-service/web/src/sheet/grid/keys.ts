@@ -31,9 +31,9 @@ function nextPage(model: Model, at: CellPosition, way: 'up' | 'down', pixels: nu
 }
 
 /** The selection after a navigation key, or `null`. `page` is the Page Down distance in pixels. */
-export function moveSelection(event: KeyboardEvent, model: Model, page: number): Selection | null {
+export function moveSelection(event: KeyboardEvent, model: Model, page: number, selection = model.selection): Selection | null {
   const { key, shiftKey, ctrlKey, metaKey } = event
-  const { selection, rows, cols, used } = model
+  const { rows, cols, used } = model
   const control = ctrlKey || metaKey
   const extend = shiftKey && key !== 'Enter' && key !== 'Tab'
   const [row, col] = extend ? selection.extent : selection.active
