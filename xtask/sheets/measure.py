@@ -47,8 +47,8 @@ class Service:
         fields = (read(f"/proc/{pid}/stat").rpartition(")")[2].split()[11:15] for pid in self.processes())
         return sum(int(ticks) for some in fields for ticks in some) / os.sysconf("SC_CLK_TCK")
 
-    def memory_mb(self):
-        own = (pid for pid in self.processes() if "rustidocs-node" not in read(f"/proc/{pid}/cmdline"))
+    def memory_mb(self, with_node=False):
+        own = (pid for pid in self.processes() if with_node or "rustidocs-node" not in read(f"/proc/{pid}/cmdline"))
         lines = (line for pid in own for line in read(f"/proc/{pid}/smaps_rollup").splitlines())
         return sum(int(line.split()[1]) for line in lines if line.startswith("Pss:")) / 1024
 

@@ -92,13 +92,13 @@ def measure(path, edits):
         with service.show("orders") as browser:
             # This includes loading the engine for the first edit.
             service.cost_s(lambda: None)
-            figures = {"open": service.cpu_s() - before, "memory": service.memory_mb()}
+            figures = {"open": service.cpu_s() - before, "memory": service.memory_mb(with_node=True)}
             values = service.ask("GET", "/documents/orders/content?as=csv")
             assert b"#" not in values, "a formula has failed"
             for number, (name, command) in enumerate(edits.items(), 1):
                 figures[name], figures[f"save_{name}"] = edit_s(service, browser, number, command)
             if edits:
-                figures["memory_after_edits"] = service.memory_mb()
+                figures["memory_after_edits"] = service.memory_mb(with_node=True)
                 assert b"[[0,1]]" in service.ask("GET", f"/documents/orders/values/A{ROWS + 3}:B{ROWS + 3}")
     return figures, values
 

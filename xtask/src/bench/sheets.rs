@@ -100,7 +100,7 @@ fn workbooks(rounds: usize) -> Result<ReportSection, String> {
             let memory = metric("memory_after_edits")?;
             let goal = Goal::AtMost((0.4 * PREVIOUS_MEMORY_MB).floor());
             rows.push(ReportRow::new(
-                "double: memory after the edits, without the node",
+                "double: memory of all processes after the edits",
                 format!("{memory:.0} MB"),
                 memory,
                 goal,
