@@ -16,6 +16,10 @@ pub(super) struct Element {
 }
 
 impl Element {
+    fn empty(start: &BytesStart<'_>) -> Element {
+        Element { start: start.clone().into_owned(), children: Vec::new(), text: String::new() }
+    }
+
     pub(super) fn name(&self) -> &str {
         self.start.local_name().into_inner()
     }
@@ -67,6 +71,45 @@ impl Element {
     }
 }
 
+/// Builds the outermost elements that have any of the given names from a stream of XML events.
+pub(super) struct TreeBuilder<'n> {
+    names: &'n [&'n str],
+    /// The elements whose end tags are still to come, outermost first.
+    open: Vec<Element>,
+}
+
+impl<'n> TreeBuilder<'n> {
+    pub(super) fn new(names: &'n [&'n str]) -> TreeBuilder<'n> {
+        TreeBuilder { names, open: Vec::new() }
+    }
+
+    /// Adds an event, and returns the tree that it completes.
+    pub(super) fn push(&mut self, event: &Event<'_>) -> Result<Option<Element>, FileError> {
+        match (event, self.open.last_mut()) {
+            (Event::Start(start), parent)
+                if parent.is_some() || self.names.contains(&start.local_name().as_ref()) =>
+            {
+                if self.open.len() >= FILE_NESTING_MAX {
+                    return Err(corrupt_file_error("its XML is nested too deeply"));
+                }
+                self.open.push(Element::empty(start));
+            }
+            (Event::Text(text), Some(element)) => element.text.push_str(&text.xml10_content()),
+            (Event::CData(text), Some(element)) => element.text.push_str(&text.xml10_content()),
+            (Event::GeneralRef(reference), Some(element)) => match resolve_predefined_entity(reference) {
+                Some(text) => element.text.push_str(text),
+                None => element.text.extend(reference.resolve_char_ref().map_err(corrupt_file_error)?),
+            },
+            (Event::End(_), _) => match (self.open.pop(), self.open.last_mut()) {
+                (Some(element), Some(parent)) => parent.children.push(element),
+                (tree, _) => return Ok(tree),
+            },
+            _ => {}
+        }
+        Ok(None)
+    }
+}
+
 impl Package<'_> {
     /// Visits the outermost elements that have any of the given names in an XML part. A missing part is
     /// treated as empty.
@@ -87,37 +130,13 @@ impl Package<'_> {
         names: &[&str],
         mut visit: impl FnMut(Element),
     ) -> Result<(), FileError> {
-        let mut open: Vec<Element> = Vec::new();
-        let empty = |start| Element { start, children: Vec::new(), text: String::new() };
+        let mut trees = TreeBuilder::new(names);
         self.visit_events(part, |event| {
-            match (event, open.last_mut()) {
-                (Event::Start(start), parent)
-                    if parent.is_some() || names.contains(&start.local_name().as_ref()) =>
-                {
-                    if open.len() >= FILE_NESTING_MAX {
-                        return Err(corrupt_file_error("its XML is nested too deeply"));
-                    }
-                    open.push(empty(start.into_owned()));
+            match &event {
+                Event::Start(start) if trees.open.is_empty() && start.local_name().as_ref() == outer => {
+                    visit(Element::empty(start));
                 }
-                (Event::Start(start), None) if start.local_name().as_ref() == outer => {
-                    visit(empty(start.into_owned()));
-                }
-                (Event::Text(text), Some(element)) => element.text.push_str(&text.xml10_content()),
-                (Event::CData(text), Some(element)) => element.text.push_str(&text.xml10_content()),
-                (Event::GeneralRef(reference), Some(element)) => {
-                    match resolve_predefined_entity(&reference) {
-                        Some(text) => element.text.push_str(text),
-                        None => {
-                            element.text.extend(reference.resolve_char_ref().map_err(corrupt_file_error)?)
-                        }
-                    }
-                }
-                (Event::End(_), _) => match (open.pop(), open.last_mut()) {
-                    (Some(element), Some(parent)) => parent.children.push(element),
-                    (Some(element), None) => visit(element),
-                    (None, _) => {}
-                },
-                _ => {}
+                event => trees.push(event)?.into_iter().for_each(&mut visit),
             }
             Ok(())
         })

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use quick_xml::events::BytesStart;
+use quick_xml::events::{BytesStart, Event};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedDimension};
 use rustidocs_sheet::grid::outline::Levels;
@@ -14,9 +14,10 @@ use shared::limits::{
 };
 
 use super::address::parse_ranges;
-use super::{DIGIT_PIXELS, POINT_PIXELS};
+use super::{DIGIT_PIXELS, POINT_PIXELS, settings};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
+use crate::element::{Element, TreeBuilder};
 use crate::losses::{LossKind, Losses};
 use crate::package::{Package, attribute, flag, number};
 
@@ -35,10 +36,12 @@ pub(super) struct WorksheetLayout {
     /// Numbers of frozen rows and columns.
     pub(super) frozen: Position,
     pub(super) merges: Vec<CellRange>,
-    /// True if the part needs a second pass for conditional formats, drop-down lists and settings.
-    pub(super) has_rules: bool,
-    pub(super) has_lists: bool,
-    pub(super) has_settings: bool,
+    /// The `conditionalFormatting` elements.
+    pub(super) rules: Vec<Element>,
+    /// The `dataValidation` elements.
+    pub(super) validations: Vec<Element>,
+    /// The elements named in [`settings::ELEMENTS`].
+    pub(super) settings: Vec<Element>,
     pub(super) hides_grid: bool,
     /// The default column width, measured in characters.
     pub(super) usual_width: Option<f64>,
@@ -57,14 +60,28 @@ pub(super) struct WorksheetLayout {
     has_line_styles: bool,
 }
 
-/// Reads a worksheet part.
+/// Reads a worksheet part. Most of it is cells, so one pass collects everything else that an import needs.
 pub(super) fn read(
     package: &mut Package<'_>,
     part: &str,
     losses: &mut Losses,
 ) -> Result<WorksheetLayout, FileError> {
     let mut layout = WorksheetLayout::default();
-    package.visit_elements(part, |element| layout.read_element(element, losses))?;
+    let names = [&settings::ELEMENTS[..], &["conditionalFormatting", "dataValidation"]].concat();
+    let mut trees = TreeBuilder::new(&names);
+    package.visit_events(part, |event| {
+        if let Event::Start(element) = &event {
+            layout.read_element(element, losses)?;
+        }
+        if let Some(tree) = trees.push(&event)? {
+            match tree.name() {
+                "conditionalFormatting" => layout.rules.push(tree),
+                "dataValidation" => layout.validations.push(tree),
+                _ => layout.settings.push(tree),
+            }
+        }
+        Ok(())
+    })?;
     Ok(layout)
 }
 
@@ -99,8 +116,6 @@ impl WorksheetLayout {
                     range => self.merges.extend(range),
                 }
             }
-            "conditionalFormatting" => self.has_rules = true,
-            "dataValidation" => self.has_lists = true,
             "sheetFormatPr" => self.usual_width = number(element, "defaultColWidth"),
             "sparkline" => losses.add(LossKind::Sparklines, 1),
             "brk" => losses.add(LossKind::PageDetails, 1),
@@ -110,7 +125,6 @@ impl WorksheetLayout {
             }
             "oleObject" => losses.add(LossKind::Objects, 1),
             "oddHeader" | "oddFooter" => losses.add(LossKind::Headers, 1),
-            name if super::settings::ELEMENTS.contains(&name) => self.has_settings = true,
             "sheetProtection" if flag(element, "sheet") => losses.add(LossKind::Protection, 1),
             "sheetView" => {
                 let is_off = |name| matches!(attribute(element, name).as_deref(), Some("0" | "false"));

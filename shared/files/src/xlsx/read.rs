@@ -133,9 +133,15 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             ..ImportedSheet::default()
         };
         (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, layout.hides_grid);
-        if layout.has_settings {
-            settings::read(&mut package, &part, &theme, &mut sheet, &mut book.styles, &mut losses)?;
-        }
+        settings::read(
+            &mut package,
+            &part,
+            &layout.settings,
+            &theme,
+            &mut sheet,
+            &mut book.styles,
+            &mut losses,
+        )?;
         tables::read(
             &mut package,
             (place, &part),
@@ -145,12 +151,10 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             &mut scope,
             &mut losses,
         )?;
-        if layout.has_rules {
-            sheet.rules = rules::read(&mut package, &part, &theme, &mut losses)?;
+        if !layout.rules.is_empty() {
+            sheet.rules = rules::read(&mut package, &layout.rules, &theme, &mut losses)?;
         }
-        if layout.has_lists {
-            sheet.lists = validations::read(&mut package, &part, &mut losses)?;
-        }
+        sheet.lists = validations::read(&layout.validations, &mut losses);
         apply_defaults(&mut sheet, &book.styles, layout.usual_width);
         sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut chart_data, &mut losses)?;
         book.sheets.push(sheet);

@@ -26,21 +26,21 @@ const COMPARED_CELLS_MAX: usize = 2_000;
 /// The number format for cells that show only their data bars.
 const NO_NUMBER: &str = ";;;";
 
-/// Reads a worksheet part's rules, highest priority first. Their formulas are still in file syntax.
+/// Reads a worksheet's rules, highest priority first. Their formulas are still in file syntax.
 pub(super) fn read(
     package: &mut Package<'_>,
-    sheet: &str,
+    groups: &[Element],
     theme: &Theme,
     losses: &mut Losses,
 ) -> Result<Vec<(CellRange, Rule)>, FileError> {
     let mut styles = Vec::new();
     package.visit_trees("xl/styles.xml", &["dxf"], |theirs| styles.push(style(&theirs, theme)))?;
     let mut found: Vec<(i64, CellRange, Rule)> = Vec::new();
-    package.visit_trees(sheet, &["conditionalFormatting"], |group| {
+    for group in groups {
         // Excel uses an extended form, with more elements, for formulas that refer to other sheets.
         let ranges = parse_ranges(&group.attribute("sqref").unwrap_or_else(|| group.joined_text("sqref")));
         let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) else {
-            return;
+            continue;
         };
         for theirs in group.find_all("cfRule") {
             // An entry with no priority only extends another rule.
@@ -59,7 +59,7 @@ pub(super) fn read(
                 ranges.iter().filter_map(|range| Some((priority, *range, rebase_rule(&rule, all, *range)?))),
             );
         }
-    })?;
+    }
     found.sort_by_key(|(priority, ..)| *priority);
     losses.add(LossKind::ConditionalFormats, found.len().saturating_sub(SHEET_RULES_MAX));
     Ok(found.into_iter().take(SHEET_RULES_MAX).map(|(_, range, rule)| (range, rule)).collect())

@@ -16,9 +16,9 @@ use crate::element::Element;
 use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag, number};
 
-/// The sheet elements this module reads.
-pub(super) const ELEMENTS: [&str; 6] =
-    ["tabColor", "pageSetUpPr", "pageMargins", "pageSetup", "hyperlink", "autoFilter"];
+/// The sheet elements this module reads. Per-user views are listed so that their own settings are ignored.
+pub(super) const ELEMENTS: [&str; 7] =
+    ["tabColor", "pageSetUpPr", "pageMargins", "pageSetup", "hyperlink", "autoFilter", "customSheetViews"];
 
 /// Maximum number of hyperlinks per sheet, matching Excel's limit.
 const LINKS_MAX: usize = 65_530;
@@ -30,6 +30,7 @@ const USUAL_MARGINS: [f64; 4] = [0.7, 0.7, 0.75, 0.75];
 pub(super) fn read(
     package: &mut Package<'_>,
     part: &str,
+    elements: &[Element],
     theme: &Theme,
     sheet: &mut ImportedSheet,
     styles: &mut Vec<Style>,
@@ -38,11 +39,10 @@ pub(super) fn read(
     let relations = package.relationships(part)?;
     let addresses: HashMap<&str, &str> = relations.iter().map(|it| (&*it.id, &*it.address)).collect();
     let mut links = Vec::new();
-    // Per-user views contain the same elements, which must be ignored.
-    package.visit_trees(part, &[&ELEMENTS[..], &["customSheetViews"]].concat(), |element| {
+    for element in elements {
         let (page, start) = (&mut sheet.properties.page, &element.start);
         match element.name() {
-            "tabColor" => sheet.properties.tab_color = theme.cell_color(&element),
+            "tabColor" => sheet.properties.tab_color = theme.cell_color(element),
             "pageSetUpPr" => page.fit = flag(start, "fitToPage").then_some([1, 1]),
             "pageMargins" => {
                 let margins = ["left", "right", "top", "bottom"]
@@ -57,11 +57,11 @@ pub(super) fn read(
                     .fit
                     .map(|_| ["fitToWidth", "fitToHeight"].map(|name| number(start, name).unwrap_or(1)));
             }
-            "hyperlink" => links.push((range(start), target(&element, &addresses))),
-            "autoFilter" => filters::read(&element, sheet, losses),
+            "hyperlink" => links.push((range(start), target(element, &addresses))),
+            "autoFilter" => filters::read(element, sheet, losses),
             _ => {}
         }
-    })?;
+    }
     let own: HashMap<Position, usize> = sheet.styles.iter().filter(|_| !links.is_empty()).copied().collect();
     let mut room = LINKS_MAX;
     for (cells, link) in links {

@@ -6,33 +6,29 @@ use rustidocs_sheet::exchange::imported_workbook::ImportedValidation;
 use rustidocs_sheet::formula::{shift, to_absolute};
 
 use super::address::{corners, parse_ranges};
-use crate::FileError;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
-use crate::package::{Package, flag};
+use crate::package::flag;
 
 /// Maximum number of ranges written per list.
 const RANGES_MAX: usize = 100;
 
-/// Reads the drop-down lists in a worksheet part. Other validation rules are not imported.
-pub(super) fn read(
-    package: &mut Package<'_>,
-    sheet: &str,
-    losses: &mut Losses,
-) -> Result<Vec<ImportedValidation>, FileError> {
+/// Reads the drop-down lists among a worksheet's validation rules. Other rules are not imported.
+pub(super) fn read(validations: &[Element], losses: &mut Losses) -> Vec<ImportedValidation> {
     let mut found = Vec::new();
-    package.visit_trees(sheet, &["dataValidation"], |theirs| match lists(&theirs) {
-        Some(lists) => {
-            let has_message = ["prompt", "error"]
-                .into_iter()
-                .filter_map(|name| theirs.attribute(name))
-                .any(|text| !text.is_empty());
-            losses.add_if(LossKind::RuleDetails, has_message);
-            found.extend(lists);
-        }
-        None => losses.add(LossKind::InputRules, 1),
-    })?;
-    Ok(found)
+    for theirs in validations {
+        let Some(lists) = lists(theirs) else {
+            losses.add(LossKind::InputRules, 1);
+            continue;
+        };
+        let has_message = ["prompt", "error"]
+            .into_iter()
+            .filter_map(|name| theirs.attribute(name))
+            .any(|text| !text.is_empty());
+        losses.add_if(LossKind::RuleDetails, has_message);
+        found.extend(lists);
+    }
+    found
 }
 
 fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
