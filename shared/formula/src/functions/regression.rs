@@ -8,9 +8,9 @@ use crate::value::number::{self, Sum, divide};
 use crate::value::{Error, Shape, Value};
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    aggregate("SUMX2MY2", 2..=2, |call| Ok(Points::read(call, 0)?.sum(|y, x| y * y - x * x).into())),
-    aggregate("SUMX2PY2", 2..=2, |call| Ok(Points::read(call, 0)?.sum(|y, x| y * y + x * x).into())),
-    aggregate("SUMXMY2", 2..=2, |call| Ok(Points::read(call, 0)?.sum(|y, x| (y - x).powi(2)).into())),
+    aggregate("SUMX2MY2", 2..=2, |call| sum_of_pairs(call, |y, x| y * y - x * x)),
+    aggregate("SUMX2PY2", 2..=2, |call| sum_of_pairs(call, |y, x| y * y + x * x)),
+    aggregate("SUMXMY2", 2..=2, |call| sum_of_pairs(call, |y, x| (y - x).powi(2))),
     aggregate("COVAR", 2..=2, |call| covariance(call, 0.0)),
     aggregate("COVARIANCE.P", 2..=2, |call| covariance(call, 0.0)),
     aggregate("COVARIANCE.S", 2..=2, |call| covariance(call, 1.0)),
@@ -91,6 +91,11 @@ impl Points {
         let slope = divide(self.deviation_products()?, deviation_powers(&self.xs, 2)?)?;
         Ok(Line { slope, mean_x: mean(&self.xs)?, mean_y: mean(&self.ys)? })
     }
+}
+
+fn sum_of_pairs(call: &mut Call<'_>, term: fn(f64, f64) -> f64) -> Outcome {
+    let points = Points::read(call, 0)?;
+    if points.xs.is_empty() { Err(Error::DIVISION_BY_ZERO.into()) } else { Ok(points.sum(term).into()) }
 }
 
 fn covariance(call: &mut Call<'_>, lost_degrees_of_freedom: f64) -> Outcome {

@@ -315,14 +315,18 @@ impl Parser<'_> {
     }
 }
 
-/// Extends the range in `INDEX(B2:B,n)` and `OFFSET(B2:B,0,n)` to the end of the sheet. These functions reach
-/// cells that the last value in column B says nothing about.
+/// Extends the range in `INDEX(B2:B,n)`, `OFFSET(B2:B,0,n)` and `SUMIF(B2:B,"",C2)` to the end of the sheet.
+/// These functions reach cells that the last value in column B says nothing about.
 fn allow_rows_below_data(function: &str, args: &mut [Expr]) {
-    if let ("index", [Expr::Reference(area), number, ..]) | ("offset", [Expr::Reference(area), _, number, ..]) =
-        (function, args)
-        && area.is_open_ended()
-        && !matches!(number, Expr::Missing | Expr::Constant(Value::Number(0.0)))
-    {
+    let [Expr::Reference(area), others @ ..] = args else { return };
+    let reaches_further = match (function, others) {
+        ("index", [number, ..]) | ("offset", [_, number, ..]) => {
+            !matches!(number, Expr::Missing | Expr::Constant(Value::Number(0.0)))
+        }
+        ("sumif" | "averageif", [_, Expr::Reference(values)]) => !values.is_open_ended(),
+        _ => false,
+    };
+    if reaches_further && area.is_open_ended() {
         area.extent = Extent::Rows;
     }
 }

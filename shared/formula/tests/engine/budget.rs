@@ -46,6 +46,9 @@ fn no_function_hides_an_exceeded_limit() {
             "REDUCE(0,SEQUENCE(1E6),LAMBDA(a,b,LAMBDA(a)))",
             "IF(SEQUENCE(1E5),REPT(\"x\",30000))",
             "MAP(SEQUENCE(1E5),LAMBDA(x,SUM(SEQUENCE(1E5))))",
+            "COMBIN(101E6,101E6)",
+            "MULTINOMIAL({6E6,6E6})",
+            "MDETERM(SEQUENCE(600,600))",
         ];
         for formula in excessive {
             assert_eq!(

@@ -131,6 +131,7 @@ fn idioms_from_google_sheets_work() {
         ("ISBLANK(INDEX(B2:B,7))", "TRUE"),
         ("ARRAYFORMULA(IF(A3:A=\"\",,B3:B*2))", "6;8"),
         ("SUMIFS(B2:B,C2:C,\"\")", "4"),
+        ("SUMIF(C2:C,\"\",B2)", "4"),
         ("MAP(B1:B3,LAMBDA(b,SUM(B1:b)))", "1;3;6"),
         ("SPLIT(\"a, 7,b c\",\", \")", "'a,7,'b,'c"),
         ("SPLIT(\"a, , b,c\",\", \",FALSE,FALSE)", "'a,','b,c"),
@@ -142,5 +143,30 @@ fn idioms_from_google_sheets_work() {
         ("SORT(B1:B4,MOD(B1:B4,2),TRUE,1,FALSE)", "4;2;3;1"),
         ("IFERROR(1/{0,1})", "',1"),
         ("LET(split,LAMBDA(x,x/2),split(8))", "4"),
+    ]);
+}
+
+#[test]
+fn missing_numbers_are_not_taken_for_zero() {
+    check(&[
+        ("SUMXMY2(A1:A4,B1:B4)", "#DIV/0!"),
+        ("SUMX2PY2(B1:B4,D1:D4)", "#DIV/0!"),
+        ("MDETERM(B3:C4)", "#VALUE!"),
+        ("MINVERSE(D1:E2)", "#VALUE!"),
+        ("MDETERM(WRAPROWS(B1:B4,2))", "-2"),
+    ]);
+}
+
+#[test]
+fn a_distribution_is_accurate_or_an_error() {
+    check(&[
+        ("ROUND(BETA.DIST(0.5,1E5,1E5,TRUE),5)", "0.5"),
+        ("BETA.DIST(0.5,1E6,1E6,TRUE)", "#N/IMPL!"),
+        ("BINOM.DIST(5E6,1E7,0.5,TRUE)", "#N/IMPL!"),
+        ("ROUND(BINOM.DIST(5E6,1E7,0.5,FALSE),6)", "0.000252"),
+        ("ROUND(BINOM.DIST(0,1E7,1E-7,TRUE),4)", "0.3679"),
+        ("BINOM.INV(1E8,0.5,0.3)", "#N/IMPL!"),
+        ("F.DIST(1,1E7,1E7,TRUE)", "#N/IMPL!"),
+        ("POISSON.DIST(1E12,1E12,TRUE)", "#N/IMPL!"),
     ]);
 }

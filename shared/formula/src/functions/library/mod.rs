@@ -3,6 +3,8 @@
 //! The library cannot be interrupted, and its cost can only be estimated. The caller must therefore be
 //! prepared to end the process.
 
+mod bounds;
+
 use std::sync::Arc;
 
 use rustidocs_sheet::formula::functions::{self as catalog, FunctionTrait, ParameterKind};
@@ -31,6 +33,7 @@ pub(super) fn functions() -> impl Iterator<Item = Function> {
 /// Calls the library's function with this uppercase name.
 pub(crate) fn call(name: &'static str, call: &mut Call<'_>) -> Outcome {
     call.engine.frame.charge(STEPS_PER_CALL)?;
+    bounds::check(name, call)?;
     let mut arguments = Arguments::new();
     for (position, arg) in call.args.iter().enumerate() {
         match arg {
