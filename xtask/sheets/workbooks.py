@@ -85,7 +85,7 @@ def edit_s(service, browser, number, command):
 
 
 def measure(path, edits):
-    """Returns the figures for one file, and its values as CSV."""
+    """Returns the figures for one file, and the values in its third row."""
     with started() as service:
         before = service.cpu_s()
         service.ask("POST", "/imports?id=orders", path.read_bytes())
@@ -93,13 +93,16 @@ def measure(path, edits):
             # This includes loading the engine for the first edit.
             service.cost_s(lambda: None)
             figures = {"open": service.cpu_s() - before, "memory": service.memory_mb(with_node=True)}
-            values = service.ask("GET", "/documents/orders/content?as=csv")
-            assert b"#" not in values, "a formula has failed"
+            [values] = json.loads(service.ask("GET", "/documents/orders/values/A3:M3"))["values"]
             for number, (name, command) in enumerate(edits.items(), 1):
                 figures[name], figures[f"save_{name}"] = edit_s(service, browser, number, command)
             if edits:
                 figures["memory_after_edits"] = service.memory_mb(with_node=True)
                 assert b"[[0,1]]" in service.ask("GET", f"/documents/orders/values/A{ROWS + 3}:B{ROWS + 3}")
+            # An export loads the document's room, which would make the first edit look cheaper.
+            exported = service.ask("GET", "/documents/orders/content?as=csv")
+            # The file's arrays have a fixed size, so they show #N/A for the added rows.
+            assert b"#" not in (exported.replace(b"#N/A", b"") if edits else exported), "a formula has failed"
     return figures, values
 
 
@@ -118,7 +121,8 @@ def run_round(directory, small, large):
     theirs = large.with_suffix(".csv").read_bytes()
     # Before version 24.8, LibreOffice lacks SORT, UNIQUE and FILTER.
     if b"#NAME?" not in theirs:
-        assert ours.splitlines()[2] == theirs.splitlines()[2], "the values differ"
+        row = ",".join("" if value is None else str(value) for value in ours)
+        assert row.rstrip(",") == theirs.decode().splitlines()[2].rstrip(","), "the values differ"
         figures["libreoffice"] = peer_s
     return figures
 

@@ -21,7 +21,8 @@ const FORMULAS_HOW: &str = "An xlsx file has 10,000 rows with 3 constants and 9 
 const WORKBOOKS_HOW: &str = "Each model is an xlsx file with 50,000 orders and 5,000 customers. Opening is \
                              the CPU time of all processes to import, store, calculate and show it. Headless \
                              LibreOffice loads and calculates it, and writes CSV. An edit lasts until its \
-                             results can be read, without the snapshot that follows.";
+                             results can be read, without the snapshot that follows. The first edit also \
+                             makes the service load the copy of the document that validates edits.";
 
 /// The memory that the `double` model needed with the previous calculation engine, in MB.
 const PREVIOUS_MEMORY_MB: f64 = 761.0;
@@ -96,6 +97,8 @@ fn workbooks(rounds: usize) -> Result<ReportSection, String> {
         for edit in ["edit", "append", "insert"] {
             rows.push(ratio(&format!("{edit}, against opening"), metric(edit)?, open, model.edit));
         }
+        let first = metric("edit")? + metric("save_edit")?;
+        rows.push(ratio("first edit with its snapshot, against opening", first, open, model.edit));
         if model.name == "double" {
             let memory = metric("memory_after_edits")?;
             let goal = Goal::AtMost((0.4 * PREVIOUS_MEMORY_MB).floor());
