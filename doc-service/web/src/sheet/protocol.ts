@@ -170,7 +170,7 @@ export type RebasedDraft = { sent: string, sent_in: number | null, text: string,
 
 export type RecordInput = { id: string | null, row?: number, fields: { [key in string]: CellValue }, };
 
-export type Rendering = "computed" | "shown" | "formulas";
+export type Rendering = "computed" | "shown" | "formulas" | "explained";
 
 export type RuleView = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
 
