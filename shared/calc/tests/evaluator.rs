@@ -255,15 +255,14 @@ fn first_editor_takes_over_the_engine_that_calculated_an_import() {
     };
     let [mut snapshot, mut ana, mut ben] = [(); 3].map(|()| unopened());
     ImportedValues::new(&WorkbookInput::from_workbook(ana.document.workbook()).into()).remember();
-    let open = |fixture: &mut Fixture| {
-        fixture.evaluator.load(fixture.document.workbook());
-        assert_eq!(fixture.displayed(5_999, 0), "6000");
-    };
-    open(&mut snapshot);
-    drop(snapshot);
+    // An evaluator that stays open for a second takes the engine back, so this one closes at once.
+    snapshot.evaluator.load(snapshot.document.workbook());
+    snapshot.evaluator.wait(LONG).expect("the calculation timed out");
+    drop(snapshot.evaluator);
 
     for (editor, first, last, calculations) in [(&mut ana, "2", "6001", 1), (&mut ben, "3", "6002", 2)] {
-        open(editor);
+        editor.evaluator.load(editor.document.workbook());
+        assert_eq!(editor.displayed(5_999, 0), "6000");
         editor.fill_column(0, &[first.to_owned()]);
         assert_eq!(editor.displayed(5_999, 0), last);
         assert_eq!(full_calculation_count(), calculations);

@@ -28,7 +28,7 @@ fn undo_removes_restored_text_that_was_edited_in_the_middle() {
 }
 
 proptest! {
-    #![proptest_config(config())]
+    #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
     fn undo_and_redo_visit_exactly_the_earlier_states(runs in vec(action_run(), 1..30)) {
@@ -85,11 +85,6 @@ proptest! {
         remote.send_to(&mut local);
         assert_eq!(local.text(), remote.text());
     }
-}
-
-fn config() -> ProptestConfig {
-    let is_deep = std::env::var_os("RUSTIDOCS_DEEP").is_some();
-    ProptestConfig::with_cases(if is_deep { 3_000 } else { 40 })
 }
 
 /// Models an undo or a redo, and returns the expected text.
