@@ -413,7 +413,12 @@ fn last_machine_recovers_after_losing_the_majority() {
             team.join(machine, 0);
         }
         team.wait_until_balanced(2, 4);
-        assert!(team.servers.try_run(2, &report).unwrap_err().contains("nothing to recover"));
+        // If a busy node misses the command's deadline, it changes nothing and asks to be run again.
+        wait::until("there is nothing to recover", || {
+            let refusal = team.servers.try_run(2, &report).unwrap_err();
+            println!("{refusal}");
+            refusal.contains("nothing to recover")
+        });
         // The documents are not edited, because the last service would then open them to finish the work of
         // the failed one, and would later save them from its memory.
         let ids = evenly_spread_ids(32);
