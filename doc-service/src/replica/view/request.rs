@@ -53,7 +53,8 @@ pub enum ViewRequest {
     Viewport { sheet: String, rows: [usize; 2], cols: [usize; 2] },
     /// Selects cells. The reply has the active cell's `content` and a `summary`.
     Select { sheet: String, range: RangeRef },
-    /// Moves to the edge of a block of cells, starting at `from` or else at the selection. The reply is `select`.
+    /// Moves to the edge of a block of cells, starting at `from` or else at the selection. The reply is
+    /// `select`.
     Jump {
         way: Direction,
         #[serde(default)]
