@@ -170,3 +170,8 @@ fn a_distribution_is_accurate_or_an_error() {
         ("POISSON.DIST(1E12,1E12,TRUE)", "#N/IMPL!"),
     ]);
 }
+
+#[test]
+fn days_without_a_month_follow_excel() {
+    check(&[(r#"TEXT({2.5,31,32,45,60,61},"d hh")"#, "'2 12,'31 00,'1 00,'14 00,'29 00,'1 00")]);
+}

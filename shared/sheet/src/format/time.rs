@@ -26,11 +26,12 @@ pub(super) fn format_date_time(parts: &[FormatToken], number: f64, locale: &Loca
         return None;
     }
     let date = date.unwrap_or_default();
-    // Without a month or year, `d` counts the days of a short duration, as in Excel.
+    // Without a month or year, `d` counts the days of a short duration. As in Excel, it starts over at 32.
     let has_month_or_year =
         parts.iter().any(|part| matches!(part, FormatToken::Month(_) | FormatToken::Year(_)));
     let day = match total.div_euclid(DAY) {
         days @ 0..=31 if !has_month_or_year => days,
+        days @ 32..=60 if !has_month_or_year => days - 31,
         _ => i64::from(date.day()),
     };
     let time = total.rem_euclid(DAY);
