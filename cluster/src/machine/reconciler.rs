@@ -13,7 +13,7 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::plan::{self, LayoutStep, Peer};
-use super::silence::{SilentMachines, is_stranded};
+use super::silence::{SilentMachines, is_shard_dissolved, is_stranded};
 use super::{LocalNode, MachineArgs, bootstrap};
 use crate::engine::Engine;
 use crate::rebalance::plan::migrate_request;
@@ -256,7 +256,10 @@ fn is_empty_shard(topology: &Topology, primary: &Member) -> bool {
 /// Empties a former primary whose slots were moved to other shards while this machine was unreachable.
 async fn reset_if_obsolete(node: &LocalNode) -> Result<(), String> {
     let is_obsolete = node.bus.read(|engine| {
-        engine.is_obsolete_primary() && is_empty_shard(engine.topology(), engine.topology().me())
+        let topology = engine.topology();
+        engine.is_obsolete_primary()
+            && is_empty_shard(topology, topology.me())
+            && is_shard_dissolved(topology)
     });
     if is_obsolete {
         tracing::info!("discarding an outdated copy, because other shards have taken over its slots");

@@ -52,10 +52,18 @@ impl SilentMachines {
 /// Returns true if this node is a replica whose shard was merged into the others while its machine was left
 /// out. Its primary has moved on to another shard, so the node would never be in sync again.
 pub(super) fn is_stranded(topology: &Topology) -> bool {
+    topology.my_primary().is_some_and(|primary| primary.shard != topology.me().shard)
+        && is_shard_dissolved(topology)
+}
+
+/// Returns true if other shards serve every slot, so that this node's data can never be needed again.
+///
+/// Having lost all slots is not enough. They may have gone to another node of this shard that is unreachable
+/// or was restored from a copy, and a recovery would then want every remaining copy.
+pub(super) fn is_shard_dissolved(topology: &Topology) -> bool {
     let shard = topology.me().shard;
     let serves_another_shard = |owner: &Member| owner.shard != shard && owner.serving && owner.is_reachable();
-    topology.my_primary().is_some_and(|primary| primary.shard != shard)
-        && topology.assigned_count() == SLOTS
+    topology.assigned_count() == SLOTS
         && topology.members().filter(|member| !member.slots().is_empty()).all(serves_another_shard)
 }
 
@@ -135,6 +143,16 @@ mod tests {
             add_doubt(&mut view);
             assert!(!is_stranded(&view), "doubt {number}");
         }
+    }
+
+    #[test]
+    fn former_primary_keeps_its_copy_while_its_shard_owns_slots() {
+        let mut view = view_after_a_merge();
+        view.me_mut().primary = None;
+        assert!(is_shard_dissolved(&view));
+
+        view.member_mut(id(2)).unwrap().shard = view.me().shard;
+        assert!(!is_shard_dissolved(&view));
     }
 
     #[test]

@@ -249,8 +249,8 @@ impl Engine {
         }
     }
 
-    /// True if this primary owns no slots, and was replaced in a shard that has since been dissolved. It has
-    /// nothing to replicate from, and the other nodes ignore its claims until it is reset.
+    /// True if this primary owns no slots, and was replaced without learning of a successor to follow. If its
+    /// shard has since been dissolved, the other nodes ignore its claims until it is reset.
     pub fn is_obsolete_primary(&self) -> bool {
         let me = self.topology.me();
         me.primary.is_none() && me.slots().is_empty() && !self.failover.overruled_by.is_empty()

@@ -85,6 +85,7 @@ impl Deployment {
         let [report, _] = commands("Recover");
         let plan = wait::until_some("the plan is shown", || {
             let plan = self.servers.try_run(0, &report).unwrap_err();
+            println!("{plan}");
             plan.contains("--dead three.example,two.example").then_some(plan)
         });
         assert!(plan.contains("Later edits may be lost"), "{plan}");
