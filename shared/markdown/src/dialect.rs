@@ -41,7 +41,7 @@ type SpannedEvent<'a> = (Event<'a>, Range<usize>);
 /// Parses a document into events with their byte ranges.
 ///
 /// Unlike pulldown-cmark, this treats every line break as a hard break, turns bare URLs and email addresses
-/// into links, and leaves `~one~` and `$5-$6` as plain text.
+/// into links, and leaves `~one~`, `2*3*4` and `$5-$6` as plain text.
 ///
 /// A callout is a quote with a kind and a bold title. Unsupported HTML is text, so [`Event::InlineHtml`] is
 /// always safe: [`PAGE_BREAK`], [`COMMENT`], [`FRONT_MATTER`], an empty string for other hidden markup, or

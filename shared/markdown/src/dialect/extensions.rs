@@ -5,7 +5,7 @@ use std::ops::Range;
 use pulldown_cmark::{BlockQuoteKind, BrokenLink, Event, LinkType, Parser, Tag, TagEnd};
 
 use super::html::{attribute, is_page_break, parse_tag};
-use super::masking::{COMMENTS, Masked, callout_marker};
+use super::masking::{COMMENTS, Masked, TIMES, callout_marker};
 use super::{
     COMMENT, FRONT_MATTER, HTML_LINK, OPTIONS, PAGE_BREAK, SpannedEvent, ends_in_url, ends_url, text_event,
 };
@@ -49,6 +49,9 @@ impl<'a> Translator<'a> {
             Event::Text(text) if *text == *parsed => return self.text(range, masked),
             Event::Html(_) => return self.text(range, masked),
             Event::InlineHtml(_) => return self.markup(range),
+            Event::Code(code) if written != parsed && written == parsed.replace(TIMES, "*") => {
+                Event::Code(code.replace(TIMES, "*").into())
+            }
             Event::Code(_) if written != parsed => Event::Code(written.trim_matches('`').into()),
             Event::InlineMath(_) if written.contains("%%") => return self.text(range, masked),
             Event::InlineMath(_) if written != parsed => Event::InlineMath(inside(1)),
@@ -62,7 +65,12 @@ impl<'a> Translator<'a> {
                 let is_disguised = matches!(tag, Tag::Heading { .. })
                     && parsed.starts_with('#')
                     && !written.starts_with('#');
-                let tag = if is_disguised { Tag::Paragraph } else { tag.into_static() };
+                let mut tag = if is_disguised { Tag::Paragraph } else { tag.into_static() };
+                if let Tag::Link { dest_url, title, .. } | Tag::Image { dest_url, title, .. } = &mut tag {
+                    for text in [dest_url, title].into_iter().filter(|text| text.contains(TIMES)) {
+                        *text = text.replace(TIMES, "*").into();
+                    }
+                }
                 self.parents.push(tag.to_end());
                 Event::Start(tag)
             }

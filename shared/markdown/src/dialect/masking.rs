@@ -21,6 +21,9 @@ const SKIPPED_FENCES_MAX: usize = 16;
 pub(super) const COMMENTS: [(&str, &str); 4] =
     [("%%", "%%"), ("<!--", "-->"), ("<style>", "</style>"), ("<style ", "</style>")];
 
+/// Stands for an asterisk between two digits, which is a multiplication sign and not emphasis.
+pub(super) const TIMES: &str = "\u{1a}";
+
 /// A document as pulldown-cmark gets to see it.
 pub(super) struct Masked<'a> {
     pub(super) text: Cow<'a, str>,
@@ -31,6 +34,12 @@ pub(super) struct Masked<'a> {
 impl Masked<'_> {
     pub(super) fn new(source: &str) -> Masked<'_> {
         let mut masked = Masked { text: source.into(), ranges: BTreeMap::new() };
+        let is_digit = |c: char| c.is_ascii_digit();
+        for (at, _) in source.match_indices('*') {
+            if source[..at].ends_with(is_digit) && source[at + 1..].starts_with(is_digit) {
+                masked.text.to_mut().replace_range(at..=at, TIMES);
+            }
+        }
         // HedgeDoc's image size is disguised as the image's title.
         for (at, _) in source.match_indices('=').filter(|(at, _)| source[..*at].ends_with(' ')) {
             let end = at + 1 + leading_run_len(&source[at + 1..], "0123456789x%");

@@ -14,7 +14,7 @@ const BLOCKS: &str = "@;@\n@;@  \n@;@\\\n@;# @;## @ ##;@\n===;---;- @;* @\n* @;-
     \n> [!faq] @\n> @;\n> [!BUG]\n> - @;:::success\n@\n:::;:::info @\n- @\n:::;%%\nword\n\n# word\n%% word;<!-- a\n\nb --> @;\
     \n<div\n  style='\n-a: b'\n>\nword\n";
 
-const INLINES: &str = "word é日本 *one* _one_ **two** ***three*** ~~old~~ ~one~ ~5 x^2^ :smile: `code` \\* a_b_c \
+const INLINES: &str = "word é日本 *one* _one_ **two** ***three*** ~~old~~ ~one~ ~5 2*3*4 x^2^ :smile: `code` \\* a_b_c \
     &amp; a<br>b [*note*] [text](https://a.org) [https://a.org](https://b.org) <https://a.org> https://a.org \
     https://a.org?b=1&c=2, (https://a.org/b_(c)) http://localhost:8080/__init__.py www.a.org. \
     **https://a.org/b** first_last@a.org a@b müller@a.org first\\_last@a.org 1\\|2 `1\\|2` \
@@ -84,6 +84,13 @@ fn dialect_handles_line_breaks_urls_and_tildes() {
     );
     assert_eq!(render_structure("jürgen.müller@a.org"), "jürgen.müller@a.org");
     assert_eq!(render_structure(r"https://a.org/b\_c"), "https://a.org/b_c");
+}
+
+#[test]
+fn asterisk_between_digits_is_a_multiplication_sign() {
+    assert_eq!(render_structure("2*3*4 m"), "2*3*4 m");
+    assert_eq!(render_structure("*is 2*3*"), render_structure("_is 2\\*3_"));
+    assert_eq!(render_structure("[a](https://a.org/2*3)"), "<a https://a.org/2*3>a</>");
 }
 
 #[test]

@@ -55,7 +55,9 @@ function bareLinkLength(text: string): number {
 export const autolinkTarget = (text: string): string =>
   text.startsWith('www.') ? `https://${text}` : text.includes(':') ? text : `mailto:${text}`
 
-const isAlphanumeric = (code: number): boolean => (code >= 48 && code <= 57) || ((code | 32) >= 97 && (code | 32) <= 122)
+const isDigit = (code: number): boolean => code >= 48 && code <= 57
+
+const isAlphanumeric = (code: number): boolean => isDigit(code) || ((code | 32) >= 97 && (code | 32) <= 122)
 
 /** The last paragraph that was searched for bare links, and whether it may have any. */
 let searched: unknown
@@ -128,6 +130,12 @@ const extras: MarkdownConfig = {
         const found = next === 91 && context.hasOpenLink && BRACKETS_IN_LINK.exec(context.slice(at, at + URL_CHARS_MAX))
         return found ? at + found[0].length : -1
       },
+    },
+    {
+      // An asterisk between two digits is a multiplication sign.
+      name: 'Product',
+      before: 'Emphasis',
+      parse: (context, next, at) => (next === 42 && isDigit(context.char(at - 1)) && isDigit(context.char(at + 1)) ? at + 1 : -1),
     },
     {
       // Three tildes are not strikethrough (GFM, "Strikethrough").
