@@ -1,6 +1,6 @@
 //! The document list, with a search field, views and folders.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -44,6 +44,8 @@ pub struct Sidebar {
     pub(crate) root: gtk::Box,
     list: gtk::ListBox,
     search: gtk::SearchEntry,
+    /// True if the user pressed Enter in the search field before there was a result to open.
+    opens_result: Rc<Cell<bool>>,
     views: gtk::DropDown,
     share_folder: gtk::Button,
     inbox: gtk::Button,
@@ -160,13 +162,23 @@ impl Sidebar {
         let chose = Rc::clone(&changed);
         views.connect_selected_notify(move |_| chose());
         search.connect_search_changed(move |_| changed());
-        search.connect_activate(weak::signal(&list, |list| {
-            _ = list.child_focus(gtk::DirectionType::TabForward)
-        }));
+        let opens_result: Rc<Cell<bool>> = Rc::default();
+        let is_waiting = Rc::clone(&opens_result);
+        let results = list.clone();
+        search.connect_activate(move |search| {
+            if search.text().trim().is_empty() {
+                results.child_focus(gtk::DirectionType::TabForward);
+            } else {
+                is_waiting.set(!open_first_result(&results));
+            }
+        });
+        let is_waiting = Rc::clone(&opens_result);
+        search.connect_changed(move |_| is_waiting.set(false));
         Sidebar {
             root,
             list,
             search,
+            opens_result,
             views,
             share_folder,
             inbox,
@@ -270,6 +282,9 @@ impl Sidebar {
                 });
                 self.found.replace((asked, entries));
                 self.draw(open);
+                if self.opens_result.take() {
+                    open_first_result(&self.list);
+                }
             }
             Err(error) => self.not_found.set_label(&error.to_string()),
         }
@@ -367,6 +382,14 @@ fn current_filter(search: &gtk::SearchEntry, views: &gtk::DropDown) -> ListFilte
         view: view.unwrap_or_default(),
         folder: name.filter(|_| view.is_none()),
     }
+}
+
+/// Opens the first document that the filter shows. Returns false if there is none.
+fn open_first_result(list: &gtk::ListBox) -> bool {
+    // The search field reports its text after a delay, and the user may have been faster.
+    list.invalidate_filter();
+    let first = (0..).map_while(|index| list.row_at_index(index)).find(|row| row.is_child_visible());
+    first.is_some_and(|row| row.activate())
 }
 
 /// Sorts the rows by modification time, newest first, and filters them. Titles are matched locally right

@@ -302,7 +302,7 @@ const requests = {
     return bytes
   },
 
-  /** Search finds a document buried under a thousand newer ones. A hung request is retried. */
+  /** Enter opens a search result buried under a thousand newer documents. A hung request is retried. */
   async findOld () {
     const page = await person('Gus')
     await page.goto('/')
@@ -311,7 +311,7 @@ const requests = {
     await page.getByText('No results for “nothing”.').waitFor()
     await page.locator('[type=search]').fill('RESUME')
     await page.route('**/documents/*/access', () => {}, { times: 1 })
-    await page.getByText('Old résumé').click()
+    await page.keyboard.press('Enter')
     await page.getByText('Can’t connect to the server.').waitFor()
     await saved(page)
     await page.context().close()

@@ -52,8 +52,19 @@ class List {
     placeholder: messages.search,
     'aria-label': messages.search,
     autocomplete: 'off',
-    oninput: () => this.scheduleSearch(),
+    oninput: () => {
+      this.opensResult = false
+      this.scheduleSearch()
+    },
+    onkeydown: event => {
+      if (event.key !== 'Enter' || event.isComposing || this.searchText === '') return
+      this.opensResult = true
+      this.filter()
+    },
   })
+
+  /** True if the user pressed Enter in the search field, and no result has been opened yet. */
+  private opensResult = false
 
   private readonly rows = h('ul', {
     class: 'rows',
@@ -414,6 +425,10 @@ class List {
     }
     this.note.hidden = found > 0
     this.rows.hidden = found === 0
+    if (this.opensResult && (found > 0 || answer !== undefined)) {
+      this.opensResult = false
+      this.rows.querySelector<HTMLElement>('li:not([hidden]) a')?.click()
+    }
     if (found > 0) return
     const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.searchText)
     if (this.known.size > 0) return setText(this.note, answer === undefined ? messages.searching : nothing)
