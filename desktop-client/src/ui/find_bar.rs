@@ -54,17 +54,14 @@ impl FindBar {
         self.entry.connect_previous_match(reporting(FindEvent::Previous, on_event.clone()));
         self.next.connect_clicked(reporting(FindEvent::Next, on_event.clone()));
         self.previous.connect_clicked(reporting(FindEvent::Previous, on_event.clone()));
-        let keys = gtk::EventControllerKey::new();
         let report = on_event.clone();
-        keys.set_propagation_phase(gtk::PropagationPhase::Capture);
-        keys.connect_key_pressed(move |_, key, _, modifiers| {
+        super::keys::intercept(&self.entry, move |key, modifiers| {
             let back = key == gtk::gdk::Key::Return && modifiers.contains(gtk::gdk::ModifierType::SHIFT_MASK);
             if back {
                 report(FindEvent::Previous);
             }
-            back.into()
+            back
         });
-        self.entry.add_controller(keys);
         self.bar.connect_search_mode_enabled_notify(move |bar| {
             if !bar.is_search_mode() {
                 on_event(FindEvent::Closed);

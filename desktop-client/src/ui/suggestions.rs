@@ -13,12 +13,9 @@ pub(crate) fn list(field: &impl IsA<gtk::Widget>, name: &str) -> gtk::ListBox {
     list.add_css_class("suggestions");
     list.set_can_focus(false);
     list.set_visible(false);
-    let (keys, options) = (gtk::EventControllerKey::new(), list.clone());
-    keys.set_propagation_phase(gtk::PropagationPhase::Capture);
-    keys.connect_key_pressed(move |_, key, _, _| {
-        let Some(row) = options.selected_row().filter(|_| options.is_visible()) else {
-            return glib::Propagation::Proceed;
-        };
+    let options = list.clone();
+    super::keys::intercept(field, move |key, _| {
+        let Some(row) = options.selected_row().filter(|_| options.is_visible()) else { return false };
         let select =
             |next: Option<gtk::Widget>| options.select_row(next.and_downcast_ref::<gtk::ListBoxRow>());
         match key {
@@ -28,11 +25,10 @@ pub(crate) fn list(field: &impl IsA<gtk::Widget>, name: &str) -> gtk::ListBox {
             gdk::Key::Down => select(row.next_sibling().or_else(|| options.first_child())),
             gdk::Key::Up => select(row.prev_sibling().or_else(|| options.last_child())),
             gdk::Key::Escape => options.set_visible(false),
-            _ => return glib::Propagation::Proceed,
+            _ => return false,
         }
-        glib::Propagation::Stop
+        true
     });
-    field.add_controller(keys);
     list
 }
 

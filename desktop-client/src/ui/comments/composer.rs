@@ -62,7 +62,7 @@ impl Composer {
             buttons.set_halign(gtk::Align::End);
             buttons.append(&button(tr("Cancel"), act, Intent::Cancel(this.clone())));
             buttons.append(&confirm);
-            root.add_controller(shortcuts(this.clone(), Rc::clone(act)));
+            add_shortcuts(&root, this.clone(), Rc::clone(act));
             Composer { thread, edited, root, suggestion, text, hint, buttons, confirm }
         });
         for field in composer.fields() {
@@ -131,10 +131,8 @@ impl Composer {
 
 /// Sets up the keyboard shortcuts: Ctrl+Enter to send and Escape to cancel. Escape is ignored if canceling
 /// would discard text.
-fn shortcuts(composer: Weak<Composer>, act: IntentHandler) -> gtk::EventControllerKey {
-    let keys = gtk::EventControllerKey::new();
-    keys.set_propagation_phase(gtk::PropagationPhase::Capture);
-    keys.connect_key_pressed(move |_, key, _, held| {
+fn add_shortcuts(widget: &impl IsA<gtk::Widget>, composer: Weak<Composer>, act: IntentHandler) {
+    crate::ui::keys::intercept(widget, move |key, held| {
         match key {
             gdk::Key::Return | gdk::Key::KP_Enter if held.contains(gdk::ModifierType::CONTROL_MASK) => {
                 act(Intent::Submit(composer.clone()));
@@ -142,11 +140,10 @@ fn shortcuts(composer: Weak<Composer>, act: IntentHandler) -> gtk::EventControll
             gdk::Key::Escape if composer.upgrade().is_some_and(|it| it.action().is_none()) => {
                 act(Intent::Cancel(composer.clone()));
             }
-            _ => return glib::Propagation::Proceed,
+            _ => return false,
         }
-        glib::Propagation::Stop
+        true
     });
-    keys
 }
 
 /// Creates a multiline field that grows with its text.

@@ -214,15 +214,12 @@ impl Binding {
         let popover = gtk::Popover::builder().child(child).position(gtk::PositionType::Bottom).build();
         popover.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32)));
         popover.set_parent(grid);
-        let keys = gtk::EventControllerKey::new();
-        keys.set_propagation_phase(gtk::PropagationPhase::Capture);
-        keys.connect_key_pressed(|keys, key, _, modifiers| {
+        let weak = popover.downgrade();
+        crate::ui::keys::intercept(&popover, move |key, modifiers| {
             let ends = key == Key::Escape
                 || key == Key::Return && modifiers.contains(gdk::ModifierType::CONTROL_MASK);
-            let popover = keys.widget().and_downcast::<gtk::Popover>().filter(|_| ends);
-            popover.inspect(|popover| popover.popdown()).is_some().into()
+            weak.upgrade().filter(|_| ends).inspect(|popover| popover.popdown()).is_some()
         });
-        popover.add_controller(keys);
         controls::remove_when_closed(&popover);
         popover
     }
