@@ -5,16 +5,18 @@ use std::rc::Rc;
 
 use relm4::gtk;
 use relm4::gtk::gdk::{Key, ModifierType};
-use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 
 use super::selection::Direction;
+use crate::ui::keys;
 
 /// Result of an edit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CellEditOutcome {
     /// Stores the text as the cell's new content and moves the selection in the given direction, if any.
     Commit(Option<Direction>),
+    /// Stores the text in every selected cell.
+    CommitToSelection,
     /// An arrow key was pressed while overwriting a cell. Commits the text and moves to the adjacent cell.
     Arrow(Direction),
     /// Cancels the edit, leaving the cell unchanged.
@@ -131,16 +133,11 @@ impl CellEditor {
     ) {
         let (take, on_event) = (Rc::new(take), Rc::new(on_event));
         for entry in [&self.entry, bar] {
-            let keys = gtk::EventControllerKey::new();
-            keys.set_propagation_phase(gtk::PropagationPhase::Capture);
             let (take, on_event, mode) = (take.clone(), on_event.clone(), self.mode.clone());
-            keys.connect_key_pressed(move |_, key, _, modifiers| {
-                if mode.get() != Mode::Idle && take(key, modifiers) {
-                    return glib::Propagation::Stop;
-                }
-                outcome(mode.get(), key, modifiers).map(&*on_event).is_some().into()
+            keys::intercept(entry, move |key, modifiers| {
+                mode.get() != Mode::Idle && take(key, modifiers)
+                    || outcome(mode.get(), key, modifiers).map(&*on_event).is_some()
             });
-            entry.add_controller(keys);
         }
     }
 }
@@ -156,6 +153,9 @@ fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutc
     let way = match key {
         _ if mode == Mode::Idle => return None,
         Key::Escape => return Some(CellEditOutcome::Cancel),
+        Key::Return | Key::KP_Enter if modifiers.contains(ModifierType::CONTROL_MASK) => {
+            return Some(CellEditOutcome::CommitToSelection);
+        }
         Key::Return | Key::KP_Enter if shift => Direction::Up,
         Key::Return | Key::KP_Enter => Direction::Down,
         Key::ISO_Left_Tab => Direction::Left,

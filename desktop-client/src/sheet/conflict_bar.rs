@@ -110,6 +110,10 @@ impl ConflictBar {
             let buttons =
                 sides(vec![id.clone()], tr!("Restore “{value}”", value = shorten(&lost.value)), keep);
             buttons.first_child().inspect(|restore| restore.set_visible(!is_notice));
+            if conflict.can_keep_both {
+                let event = ConflictEvent::Resolve(vec![id.clone()], ConflictSide::Both);
+                buttons.append(&button(tr("Keep both rows"), event));
+            }
             self.bulk.bind_property("visible", &buttons, "visible").sync_create().build();
             rows.append(&wrap_box([place.upcast::<gtk::Widget>(), text.upcast(), buttons.upcast()]));
         }

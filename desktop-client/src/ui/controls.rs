@@ -1,5 +1,6 @@
 //! Toolbars and menus, built from a table of controls that is shared with the web app.
 
+use gtk::gdk::{Key, ModifierType};
 use gtk::prelude::*;
 use gtk::{gio, glib};
 use relm4::gtk;
@@ -67,6 +68,11 @@ impl Control {
     fn menu_item(self, group: &str) -> gio::MenuItem {
         let item = gio::MenuItem::new(Some(self.label), Some(&format!("{group}.{}", self.id)));
         if let Some((modifiers, key)) = self.keys.rsplit_once('+') {
+            let key = match key {
+                "=" => "equal",
+                "-" => "minus",
+                key => key,
+            };
             let accelerator = format!("<{}>{key}", modifiers.replace('+', "><"));
             item.set_attribute_value("accel", Some(&accelerator.to_variant()));
         }
@@ -81,6 +87,28 @@ pub(crate) fn groups(name: &str) -> Vec<Vec<Control>> {
     let groups =
         section.split("\n\n").map(|group| group.lines().filter_map(Control::parse).collect::<Vec<_>>());
     groups.filter(|group| !group.is_empty()).collect()
+}
+
+/// Returns the controls in a toolbar or menu, and in its submenus, whose shortcut is this key press. Only
+/// shortcuts that end in a character are found.
+pub(crate) fn with_shortcut(name: &str, key: Key, modifiers: ModifierType) -> Vec<Control> {
+    let is_held = |modifier| modifiers.contains(modifier);
+    let alt = is_held(ModifierType::ALT_MASK);
+    // On many keyboards, `=` or `+` needs Shift. A US keyboard has both on one key.
+    let (shift, character) = match key.to_unicode() {
+        Some('+') => (!alt, '='),
+        Some('=') if alt => (false, '='),
+        Some(character) => (is_held(ModifierType::SHIFT_MASK), character.to_ascii_uppercase()),
+        None => return Vec::new(),
+    };
+    let held = [(is_held(ModifierType::CONTROL_MASK), "Ctrl+"), (alt, "Alt+"), (shift, "Shift+")];
+    let mut keys: String = held.into_iter().filter(|(is_held, _)| *is_held).map(|(_, name)| name).collect();
+    keys.push(character);
+
+    let mut all = groups(name).concat();
+    all.extend(all.iter().flat_map(|control| groups(control.id).concat()).collect::<Vec<_>>());
+    all.retain(|control| control.keys == keys);
+    all
 }
 
 /// Builds a row of buttons that scrolls when the window is too narrow.

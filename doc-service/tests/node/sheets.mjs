@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
-import { accessible, clipboard, faults, person, saved, serve, status, until, withClipboard } from './chromium.mjs'
+import { accessible, clipboard, faults, person, saved, screenshots, serve, status, until, withClipboard } from './chromium.mjs'
 
 const ADDRESS = '/d/budget'
 
@@ -485,6 +485,50 @@ const requests = {
     await shows(phone, 'A5', 'by finger')
     await saved(phone)
     await phone.context().close()
+  },
+
+  /** Excel's keys fill a selection, add totals, and insert and delete rows. */
+  async useExcelKeys () {
+    const press = async (...keys) => {
+      for (const key of keys) await ana.keyboard.press(key)
+    }
+    const tabs = ana.getByRole('tab')
+    const count = await tabs.count()
+    await ana.getByRole('button', { name: 'Add sheet', exact: true }).click()
+    await tabs.nth(count).and(ana.getByRole('tab', { selected: true })).waitFor()
+    await ana.keyboard.type('1\n2\n')
+    await goTo(ana, 'B1')
+    await press('Shift+ArrowDown')
+    await ana.keyboard.type('+A1*10')
+    await press('Control+Enter')
+    await shows(ana, 'B2', '20')
+    await press('Alt+=')
+    await shows(ana, 'B3', '30')
+    await goTo(ana, 'A3')
+    await ana.getByRole('button', { name: 'AutoSum' }).click()
+    await shows(ana, 'A3', '3')
+    await press('Shift+Space', 'Control+Shift+=')
+    await shows(ana, 'A4', '3')
+    await goTo(ana, 'A1')
+    await press('Shift+Space', 'Control+-')
+    await shows(ana, 'B3', '20')
+    await saved(ana)
+  },
+
+  /** Two users type a record into the same free row at the same time. One click keeps both. */
+  async keepBothRows () {
+    await ben.goto(ADDRESS)
+    await ben.getByRole('tab').last().click()
+    await shows(ben, 'B3', '20')
+    await Promise.all([goTo(ana, 'A2'), goTo(ben, 'A2')])
+    await ben.keyboard.type('7')
+    await ana.keyboard.type('5\n')
+    await shows(ana, 'A3', '7')
+    await ben.keyboard.press('Enter')
+    await ana.getByRole('button', { name: 'Keep both rows' }).waitFor()
+    await screenshots(ana, 'keep-both')
+    await ana.getByRole('button', { name: 'Keep both rows' }).click()
+    await bothShow('A4', '14')
   },
 
   faults: () => faults

@@ -100,7 +100,9 @@ fn users_can_collaborate_on_a_spreadsheet_in_the_browser() {
     stage.service.kill();
     does("typeOffline");
     stage.service.start();
-    ["merged", "openSlowly", "phone", "monthlyChores"].into_iter().for_each(&mut does);
+    ["merged", "openSlowly", "phone", "monthlyChores", "useExcelKeys", "keepBothRows"]
+        .into_iter()
+        .for_each(&mut does);
     let csv = request(&stage.service, "GET", "/documents/budget/content?as=csv", None).body;
     assert!(csv.contains("40,Ben again!"), "{csv}");
     assert_eq!(people.call("faults", json!({})), json!([]));

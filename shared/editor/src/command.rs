@@ -352,6 +352,7 @@ impl Operation {
     pub fn formula(&mut self) -> Option<&mut String> {
         match self {
             Operation::Type { text, .. }
+            | Operation::Gesture(Gesture::TypeInto { text, .. })
             | Operation::DefineName { formula: text, .. }
             | Operation::Validate { source: text, .. } => text.starts_with('=').then_some(text),
             Operation::AddRule { test: Test::Formula, operands, .. } => {

@@ -47,6 +47,10 @@ pub enum Gesture {
     /// Fills a range with copies of its first row or column. A single row or column is filled from the one
     /// before it.
     Fill { range: RangeRef, axis: Axis },
+    /// Enters the same input in every visible cell of a range. A formula is written for the active cell.
+    TypeInto { range: RangeRef, text: String },
+    /// Enters totals for the numbers in a range, or for those next to it.
+    AutoSum { range: RangeRef },
     /// Extends the series in `from` down to the end of the adjacent column.
     AutofillDown { from: RangeRef },
     /// Inserts as many rows or columns as the range spans, immediately after the range.

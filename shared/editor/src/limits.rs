@@ -14,9 +14,9 @@ use shared::limits::{
 
 use crate::outcome::CommandRejection;
 
-/// Maximum number of cells a web client can copy. The service keeps each client's copied cells in memory
-/// until that client copies again.
-const COPIED_CELLS_MAX: usize = 20_000;
+/// Maximum number of cells a web client can copy, which is as many as it can paste. The service keeps each
+/// client's copied cells in memory until that client copies again.
+const COPIED_CELLS_MAX: usize = SHEET_ACTION_CELLS_MAX;
 
 /// Maximum size in bytes of the text that an action can generate before its exact length is checked.
 const MADE_BYTES_MAX: usize = 4 * LONG_MESSAGE_BYTES_MAX;
@@ -68,6 +68,12 @@ impl CommandLimits {
 
     pub(crate) fn check_cells(self, cells: usize) -> Result<(), CommandRejection> {
         self.check_if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
+    }
+
+    /// Rejects input that would be repeated in too many cells, or would add up to too much text.
+    pub(crate) fn check_repeated_input(self, range: CellRange, text: &str) -> Result<(), CommandRejection> {
+        let cells = range.cell_count();
+        check(cells <= self.max_cells() && cells.saturating_mul(text.len()) <= MADE_BYTES_MAX)
     }
 
     pub(crate) fn check_copy(
@@ -284,8 +290,8 @@ mod tests {
             let (sheet, values) = (document.workbook().sheet("s0").unwrap(), Values::default());
             check_copy(sheet, &values, range).is_ok()
         };
-        assert!(copies(&document, range("A1", "A20000")));
-        assert!(!copies(&document, range("A1", "A20001")));
+        assert!(copies(&document, range("A1", "A100000")));
+        assert!(!copies(&document, range("A1", "A100001")));
         assert!(!copies(&document, range("A1", "A1048576")), "a whole column should be too large to copy");
         let long = format!("\"{}\"0", "x".repeat(900));
         document

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_calc::Values;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, SheetId, formula};
+use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, SheetId, WorkbookChange, formula};
 use serde_json::{Value, json};
 
 use crate::{CommandOutcome, CommandRejection, EditorUser, apply};
@@ -137,7 +137,9 @@ impl ListEditor {
         for request in requests {
             match self.run(request) {
                 Ok(outcome) => {
-                    steps += usize::from(!outcome.edit.updates.is_empty());
+                    // A command that changes nothing may still store adjustments, which are no undo step.
+                    steps +=
+                        usize::from(outcome.edit.changes.iter().any(|it| *it != WorkbookChange::Conflicts));
                     if let Some(id) = outcome.new_sheet.filter(|_| name == "duplicate_sheet") {
                         intent = Intent::Copy(id, contents(&self.document, FIRST_SHEET));
                     }
@@ -290,6 +292,8 @@ impl ListEditor {
             "remove_rule" => json!({"rule": rule}),
             "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
             "note" | "freeze_panes" => json!({"cell": cell, "text": "Is this right?"}),
+            "type_into" => json!({"range": "J1:K1", "text": "note"}),
+            "auto_sum" => json!({"sheet": "Sheet2", "range": "A4"}),
             "clear" | "merge" => json!({"range": "J1:K1"}),
             "replace" => json!({"find": "name", "with": "title"}),
             "fill" | "make_table" => json!({"sheet": "Sheet2", "range": "A1:B3", "axis": "rows"}),

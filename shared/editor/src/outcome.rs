@@ -159,6 +159,7 @@ impl CommandRejection {
             CommandRejection::Edit(EditError::Moved) => ErrorCode::CellsMoved,
             CommandRejection::Edit(EditError::NoChart) => ErrorCode::NoChart,
             CommandRejection::Edit(EditError::NoConflict) => ErrorCode::NoConflict,
+            CommandRejection::Edit(EditError::NotSeparable) => ErrorCode::Invalid,
             CommandRejection::Edit(EditError::Beyond) => ErrorCode::OutOfBounds,
             CommandRejection::Edit(EditError::Last) => ErrorCode::LastSheet,
             CommandRejection::Edit(EditError::Name) => ErrorCode::InvalidName,

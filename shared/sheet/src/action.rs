@@ -210,13 +210,22 @@ impl SheetDocument {
     ///
     /// Fails if an action is rejected. The caller must ensure that only the first action can fail.
     pub fn apply_actions(&mut self, sheet: &str, actions: &[SheetAction]) -> Result<SheetEdit, EditError> {
-        let mut all = self.begin();
+        self.as_one_step(|document| {
+            let mut all = SheetEdit::default();
+            for action in actions {
+                all.extend(document.apply_action(sheet, action)?);
+            }
+            Ok(all)
+        })
+    }
+
+    /// Makes several edits as one undo step.
+    pub(crate) fn as_one_step<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
+        self.begin();
         self.undo_stacks.lock().is_joining = true;
-        let done = actions
-            .iter()
-            .try_for_each(|action| self.apply_action(sheet, action).map(|edit| all.extend(edit)));
+        let result = edit(self);
         self.undo_stacks.lock().is_joining = false;
-        done.map(|()| all)
+        result
     }
 
     /// Expands the range to fully cover any merged cells.

@@ -11,6 +11,7 @@
 //! | `fmt` | Y.Map of cell → style as JSON, and `if/<id>` → conditional formatting rule |
 //! | `merges` | Y.Map of id → `"<rowId>:<colId>,<rowId>:<colId>"`, two corners |
 //! | `chart/…` | properties of charts, images and text boxes, see [`chart`] |
+//! | `op/…` | recent operations that concurrent edits must follow, see `rebase` |
 //! | `set/…` | sheet settings, see [`properties`] |
 //!
 //! If an id appears twice in `rows` or `cols`, its first position wins. Unlisted ids `r0`, `r1`… (`c0`,
@@ -47,6 +48,7 @@
 //! - [`document`]: [`SheetDocument`], which keeps a [`workbook`] in sync with the Yjs document.
 //! - [`action`]: user actions. `edit`: the edits that implement them.
 //! - [`conflict`]: values that were overwritten or deleted by concurrent edits.
+//! - `rebase`: makes concurrent edits follow cuts, new names and column formulas.
 //! - [`grid`]: cells, rows and columns. [`properties`]: sheet-level settings.
 //! - [`entry`]: parses typed text. [`formula`]: formulas as typed (`A1`) and as stored (ids).
 //! - [`style`]: cell styles and conditional formats. [`mod@format`], [`locale`]: number and date formats.
@@ -69,6 +71,7 @@ pub mod grid;
 pub mod invariants;
 pub mod locale;
 pub mod properties;
+mod rebase;
 pub mod style;
 pub mod workbook;
 

@@ -428,6 +428,18 @@ impl Sheet {
         CellKey { row: self.rows.arrangement().display_row(stored, col), col: self.cols.intern(col) }
     }
 
+    /// Returns the cell with a stored key such as `r4:c2`, or `None` if the sheet has no such row or column.
+    pub(crate) fn key_for_stored(&self, stored: &str) -> Option<CellKey> {
+        let (row, col) = stored.split_once(':')?;
+        let row = self.rows.arrangement().display_row(self.rows.key_for_id(row)?, col);
+        Some(CellKey { row, col: self.cols.key_for_id(col)? })
+    }
+
+    /// Returns the position of the cell with a stored key, or `None` if it is deleted.
+    pub(crate) fn locate_stored(&self, stored: &str) -> Option<Position> {
+        self.locate(self.key_for_stored(stored)?)
+    }
+
     /// Returns the id of the row under which a cell is stored. For cells to the left or right of a sorted
     /// range, this differs from the row where the cell is displayed.
     pub fn stored_row(&self, cell: CellKey) -> Cow<'_, str> {

@@ -30,6 +30,12 @@ pub const RANGE_MARKS_MAX: usize = 1_024;
 /// Number of moves that a sheet logs per axis to detect ranges broken by a concurrent move.
 pub const MOVE_LOG_ENTRIES_MAX: usize = 128;
 
+/// Number of cuts, new names and new column formulas that a sheet logs, so that concurrent edits follow them.
+pub const OPERATION_LOG_ENTRIES_MAX: usize = 64;
+
+/// Total number of cells in the cuts that a sheet logs. A larger cut is not logged.
+pub const LOGGED_CUT_CELLS_MAX: usize = 20_000;
+
 /// Maximum number of frozen rows or columns. A larger frozen pane would fill the entire screen.
 pub const FROZEN_LINES_MAX: usize = 50;
 

@@ -145,6 +145,8 @@ pub(super) struct Binding {
     copied: RefCell<Option<ClipboardCells>>,
     /// The source cells of the format painter, while it is on.
     painter: RefCell<Option<SelectedCells>>,
+    /// The cells that were selected before the cell editor opened on one of them.
+    selected_before_typing: RefCell<Option<SelectedCells>>,
     /// The user's private filters. Other users see all rows.
     own_filters: RefCell<PersonalFilters>,
     finding: RefCell<SearchState>,
@@ -192,6 +194,7 @@ impl Binding {
             commented: RefCell::default(),
             copied: RefCell::default(),
             painter: RefCell::default(),
+            selected_before_typing: RefCell::default(),
             own_filters: RefCell::default(),
             finding: RefCell::default(),
             helping: RefCell::default(),

@@ -26,6 +26,7 @@ pub(super) const ACTIONS: &[(&str, ActionFn)] = &[
     ("italic", |binding| binding.run_on_selected_ranges(|range| Gesture::Italic { range }.into())),
     ("underline", |binding| binding.run_on_selected_ranges(|range| Gesture::Underline { range }.into())),
     ("strike", |binding| binding.run_on_selected_ranges(|range| Gesture::Strike { range }.into())),
+    ("autoSum", |binding| binding.run(Gesture::AutoSum { range: binding.range_ref() })),
     ("merge", Binding::merge),
     ("conditions", Binding::open_conditions),
     ("link", Binding::prompt_link),

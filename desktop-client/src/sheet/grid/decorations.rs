@@ -108,9 +108,6 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
             Some(GridEvent::Dimension(DimensionEvent::OpenFilter(active.col)))
         }
         Key::Down if alt && grid.read(|model| model.choosable) => Some(GridEvent::Choose),
-        Key::l | Key::L if control && shift => Some(GridEvent::Action("filter")),
-        Key::d | Key::D if control => Some(GridEvent::Action("fillDown")),
-        Key::r | Key::R if control => Some(GridEvent::Action("fillRight")),
         _ => None,
     }
 }

@@ -14,7 +14,7 @@ use crate::sheet::cell_editor::arrow;
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::is_text_input;
-use crate::ui::weak;
+use crate::ui::{controls, weak};
 
 /// The kind of drag operation in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -375,12 +375,12 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         grid.imp().emit(event);
         return true;
     }
+    if let Some(id) = action_for_key(grid, key, modifiers) {
+        grid.imp().emit(GridEvent::Action(id));
+        return true;
+    }
     if modifiers.contains(ModifierType::ALT_MASK) {
-        let is_note = control && matches!(key, Key::c | Key::C);
-        if is_note {
-            grid.imp().emit(GridEvent::Action("note"));
-        }
-        return is_note;
+        return false;
     }
     if let Some(direction) = arrow(key).filter(|_| control) {
         grid.imp().emit(GridEvent::Jump { direction, extend: shift });
@@ -402,15 +402,7 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         (Key::Menu, _) => open_context_menu(grid),
         (Key::F10, false) if shift => open_context_menu(grid),
         (Key::Delete | Key::BackSpace, false) => GridEvent::Action("clear"),
-        (Key::c | Key::C, true) => GridEvent::Action("copy"),
-        (Key::x | Key::X, true) => GridEvent::Action("cut"),
-        (Key::v | Key::V, true) if shift => GridEvent::Action("pasteValues"),
-        (Key::v | Key::V, true) => GridEvent::Action("paste"),
-        (Key::b | Key::B, true) => GridEvent::Action("bold"),
-        (Key::i | Key::I, true) => GridEvent::Action("italic"),
-        (Key::y | Key::Y, true) | (Key::Z, true) => GridEvent::Action("redo"),
-        (Key::z, true) if shift => GridEvent::Action("redo"),
-        (Key::z, true) => GridEvent::Action("undo"),
+        (Key::y | Key::Y, true) => GridEvent::Action("redo"),
         (Key::g | Key::G, true) => GridEvent::AskCell,
         (Key::semicolon, true) => GridEvent::Now(false),
         (Key::colon, true) => GridEvent::Now(true),
@@ -425,6 +417,22 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     };
     grid.imp().emit(event);
     true
+}
+
+/// Returns the action whose shortcut in `controls.tsv` is this key press.
+fn action_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> Option<&'static str> {
+    if !modifiers.intersects(ModifierType::CONTROL_MASK | ModifierType::ALT_MASK) {
+        return None;
+    }
+    let is_whole = |axis| grid.read(|model| model.is_full_line_selection(axis));
+    let holds = |condition: &str| match condition {
+        "rows" => is_whole(Axis::Row) && !is_whole(Axis::Col),
+        "cols" => is_whole(Axis::Col) && !is_whole(Axis::Row),
+        _ => true,
+    };
+    let found =
+        ["sheetToolbar", "cellMenu"].map(|name| controls::with_shortcut(name, key, modifiers)).concat();
+    found.into_iter().find(|control| control.required_conditions().all(holds)).map(|control| control.id)
 }
 
 /// Opens the cell editor and forwards the current key event to it, because input methods only work in an

@@ -48,6 +48,8 @@ fn key_bindings_follow_spreadsheet_conventions() {
             (Key::Down, control | shift, jump),
             (Key::Page_Down, control, GridEvent::OtherSheet(1)),
             (Key::L, control | shift, GridEvent::Action("filter")),
+            (Key::d, control, GridEvent::Action("fillDown")),
+            (Key::equal, ModifierType::ALT_MASK, GridEvent::Action("autoSum")),
         ] {
             assert!(
                 !handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers),
@@ -63,7 +65,10 @@ fn key_bindings_follow_spreadsheet_conventions() {
         assert!(handle_key(&grid, Key::space, shift) && handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
         let step = GridEvent::Action("moveDown");
         assert_eq!(events.borrow_mut().pop(), Some(step));
+        assert!(handle_key(&grid, Key::plus, control | shift) && handle_key(&grid, Key::minus, control));
+        assert!(events.borrow().ends_with(&["insertRows", "deleteRows"].map(GridEvent::Action)));
         grid.select(selection);
+        assert!(!handle_key(&grid, Key::minus, control), "no entire row is selected");
         events.borrow_mut().clear();
         for (key, modifiers) in
             [(Key::f, control), (Key::Escape, none), (Key::a, ModifierType::ALT_MASK), (Key::Shift_L, none)]

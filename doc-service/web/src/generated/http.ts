@@ -49,10 +49,10 @@ export type CommentAnchor = { text: TextAnchor }
 export type CommentCommand = (CommentAction) & ({ id?: string | null, key?: string | null, name?: string | null })
 export type CommentLocation = { at: number, changed: boolean, length: number }
   | { cell: string }
-export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, moved?: Axis | null, sheet: string }
+export type Conflict = { can_keep_both: boolean, cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, moved?: Axis | null, sheet: string }
 export type ConflictList = (ConflictPage) & ({ total: number })
 export type ConflictPage = { data: Array<Conflict>, next_cursor: string | null }
-export type ConflictSide = "current" | "lost"
+export type ConflictSide = "current" | "lost" | "both"
 export type Contributor = { author: Author, color: string }
 export type CopyDocumentRequest = { folder?: string | null, title?: string | null }
 export type CreateLinkResponse = (ShareLink) & ({ address: string })

@@ -18,6 +18,7 @@ export const conflicts = {
   someone: tr('Someone'),
   restore: (value: string) => tr('Restore “{value}”', { value }),
   keep: (value: string) => tr('Keep “{value}”', { value }),
+  keepBoth: tr('Keep both rows'),
   discard: tr('Discard'),
   restoreAll: (count: number) => tr('Restore these {count}', { count }),
   keepAll: (count: number) => tr('Discard these {count}', { count }),

@@ -119,7 +119,11 @@ export class SheetKeyboard {
     else if (key === 'End' && this.page.hasPendingCommands()) this.page.answers.wait(move)
     else if (to() !== null) move()
     else if (control) {
-      if (!this.page.tools.onKeyDown(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
+      const isHandled =
+        this.page.tools.onKeyDown(event) || actions.runShortcut(event) || this.shortcut(key.toLowerCase(), shiftKey)
+      if (!isHandled) return
+    } else if (altKey) {
+      if (!actions.runShortcut(event)) return
     } else if (key === 'F2') this.page.input.edit(null)
     else if (key === 'F6') this.page.focusNameBox()
     else if (key === 'Escape' && actions.isPainting) actions.setPainter(null)
@@ -148,21 +152,12 @@ export class SheetKeyboard {
       case 'i':
         actions.restyle({ do: 'italic' })
         break
-      case 'z':
-        this.page.dispatch({ do: shift ? 'redo' : 'undo' })
-        break
       case 'y':
         this.page.dispatch({ do: 'redo' })
         break
       case ';':
       case ':':
         this.page.input.replace(now(key === ':'))
-        break
-      case 'd':
-        actions.fill('rows')
-        break
-      case 'r':
-        actions.fill('cols')
         break
       case 'f':
       case 'h':

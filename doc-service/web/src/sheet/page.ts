@@ -134,6 +134,7 @@ export class SheetPage {
     this.copy = new SheetCopy(copy, this.model)
     this.editor = new Editor({
       enter: (target, text) => this.input.enter(target, text),
+      enterInto: (target, range, text) => this.input.enterInto(target, range, text),
       onEnd: (target, step, key) => this.onEnd(target, step, key),
       needsContent: () => this.input.withContent(),
       onResize: () => this.input.placeEditor(),

@@ -111,9 +111,9 @@ export type Condition = { "values": Array<string> }
   | { "less": number }
   | { "between": [number, number] } | "empty" | "filled";
 
-export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, moved: Axis | null, lost: AuthoredValue, current: AuthoredValue, };
+export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, moved: Axis | null, lost: AuthoredValue, current: AuthoredValue, can_keep_both: boolean, };
 
-export type ConflictSide = "current" | "lost";
+export type ConflictSide = "current" | "lost" | "both";
 
 export type Conflicts = { conflicts: Array<Conflict>, total: number, };
 
@@ -140,6 +140,8 @@ export type Gesture = { "do": "undo" }
   | { "do": "indent", range: RangeRef, increase: boolean, }
   | { "do": "freeze_panes", cell: CellRef, }
   | { "do": "fill", range: RangeRef, axis: Axis, }
+  | { "do": "type_into", range: RangeRef, text: string, }
+  | { "do": "auto_sum", range: RangeRef, }
   | { "do": "autofill_down", from: RangeRef, }
   | { "do": "insert_after", range: RangeRef, axis: Axis, }
   | { "do": "step", range: RangeRef, axis: Axis, back: boolean, }

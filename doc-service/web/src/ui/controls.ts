@@ -47,6 +47,20 @@ export function controls(name: string): Control[][] {
 }
 
 /**
+ * Returns the controls in a toolbar or menu, and in its submenus, whose shortcut is this key press. Only
+ * shortcuts that end in a character are found.
+ */
+export function withShortcut(name: string, { key, ctrlKey, metaKey, altKey, shiftKey }: KeyboardEvent): Control[] {
+  // On many keyboards, `=` or `+` needs Shift. A US keyboard has both on one key.
+  const isEquals = key === '+' || (key === '=' && altKey)
+  const held = { Ctrl: ctrlKey || metaKey, Alt: altKey, Shift: isEquals ? !altKey : shiftKey }
+  const modifiers = Object.entries(held).flatMap(([modifier, isHeld]) => (isHeld ? [modifier] : []))
+  const keys = shortcut([...modifiers, isEquals ? '=' : key.toUpperCase()].join('+'))
+  const all = controls(name).flat()
+  return [...all, ...all.flatMap(({ id }) => controls(id).flat())].filter(control => control.keys === keys)
+}
+
+/**
  * Throws if a control has no handler, so that tests catch controls that are implemented only in the desktop
  * app.
  */

@@ -63,14 +63,14 @@ pub fn apply(
     let sheet = if is_anywhere { "" } else { &sheet };
     let sheet = SheetScope::new(document.workbook(), sheet)?.sheet.id().clone();
 
-    // For a script, one command is one undo step.
-    let is_script = matches!(operation, Operation::SetValues { .. });
+    // For a script, one command is one undo step. Half of a resolved conflict would be a wrong total.
+    let is_one_step = matches!(operation, Operation::SetValues { .. } | Operation::ResolveConflicts { .. });
     let mut outcome = Execution { document, values, user, sheet }.run(operation)?;
 
     // Publish the command as one update, so peers never edit on top of an intermediate state, such as a new
     // row that is not yet part of its table.
     outcome.edit.merge_updates(0).map_err(EditError::from)?;
-    if !is_script && outcome.records.is_none() && !outcome.edit.extended_totals.is_empty() {
+    if !is_one_step && outcome.records.is_none() && !outcome.edit.extended_totals.is_empty() {
         document.split_totals_undo_step();
     }
     Ok(outcome)
@@ -240,6 +240,8 @@ impl Execution<'_> {
 
             // Content
             Gesture::Fill { range, axis } => SheetAction::Fill(scope.range(&range)?, axis),
+            Gesture::TypeInto { range, text } => return self.type_into(&range, &text),
+            Gesture::AutoSum { range } => return self.auto_sum(&range),
             Gesture::AutofillDown { from } => return self.autofill_down(&from),
             Gesture::NameCells { range, name } => {
                 // Do not accidentally redirect formulas that already use the name.

@@ -5,10 +5,10 @@ use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::data::search::{Replacement, SearchQuery};
 use rustidocs_sheet::{
-    Axis, CellRange, ChartAction, ChartChange, ChartKind, EditError, PasteMode, Position, Selection,
+    Axis, CellRange, ChartAction, ChartChange, ChartKind, EditError, PasteMode, Position, Selection, formula,
 };
 use shared::error_code::ErrorCode;
-use shared::limits::{CHART_SERIES_MAX, FITTED_COLS_MAX, FROZEN_LINES_MAX};
+use shared::limits::{CHART_SERIES_MAX, FITTED_COLS_MAX, FROZEN_LINES_MAX, SHEET_CELLS_MAX};
 
 use super::{CommandResult, Execution, with_new_sheet};
 use crate::command::ChartUpdate;
@@ -40,14 +40,71 @@ impl Execution<'_> {
         }
 
         let at = scope.cell(cell)?;
-        let notice = match self.values.validate(scope.workbook, &self.sheet, at, &text) {
-            ValidationResult::Rejected => return Err(CommandRejection::NotListed),
-            ValidationResult::Unlisted => Some(CommandNotice::Unlisted),
-            ValidationResult::Listed => None,
-        };
+        let notice = self.validate(at, &text)?;
         let mut outcome = self.perform(&SheetAction::Type(at, text))?;
         outcome.notices.extend(notice);
         Ok(outcome)
+    }
+
+    pub(super) fn type_into(&mut self, range: &RangeRef, text: &str) -> CommandResult {
+        let scope = self.scope()?;
+        let selection = scope.selection(range)?;
+        let Selection { active, .. } = selection;
+        let range = selection.range();
+        self.user.bounds.check_repeated_input(range, text)?;
+
+        let text = scope.sheet.as_typed_in(active, text);
+        let is_formula = text.trim_start().starts_with('=');
+        let rows = scope.sheet.rows().unfiltered_positions(range.first_row..range.last_row + 1);
+        let cells =
+            rows.flat_map(|row| (range.first_col..=range.last_col).map(move |col| Position { row, col }));
+        let mut inputs = Vec::new();
+        let mut notice = None;
+        for at in cells.filter(|at| scope.sheet.merged_ranges().anchor_cell(*at) == *at) {
+            let input = if is_formula {
+                let rows = at.row as isize - active.row as isize;
+                let cols = at.col as isize - active.col as isize;
+                formula::shift(&text, rows, cols).map_err(EditError::from)?
+            } else {
+                text.to_string()
+            };
+            notice = notice.or(self.validate(at, &input)?);
+            inputs.push((at, input));
+        }
+
+        let mut outcome = self.enter_inputs(&inputs)?;
+        outcome.notices.extend(notice);
+        Ok(outcome)
+    }
+
+    pub(super) fn auto_sum(&mut self, range: &RangeRef) -> CommandResult {
+        let scope = self.scope()?;
+        let range = scope.range(range)?;
+        let shown = self.values.as_constants(scope.sheet);
+        let (row, col) = shown.used_extent();
+        // AutoSum examines every cell of the selection.
+        EditError::check_limit(range.trimmed_to(Position { row, col }).cell_count(), SHEET_CELLS_MAX)?;
+
+        let totals = scope.workbook.auto_sum(scope.sheet, &shown, range);
+        if totals.is_empty() {
+            return Err(CommandRejection::NoTable);
+        }
+        self.user.bounds.check_cells(totals.len())?;
+        self.enter_inputs(&totals)
+    }
+
+    fn enter_inputs(&mut self, inputs: &[(Position, String)]) -> CommandResult {
+        let inputs = Vec::from_iter(inputs.iter().map(|(at, text)| (*at, text.as_str())));
+        Ok(self.document.enter_inputs(&self.sheet, &inputs)?.into())
+    }
+
+    /// Checks input against a cell's drop-down list.
+    fn validate(&self, at: Position, text: &str) -> Result<Option<CommandNotice>, CommandRejection> {
+        match self.values.validate(self.document.workbook(), &self.sheet, at, text) {
+            ValidationResult::Rejected => Err(CommandRejection::NotListed),
+            ValidationResult::Unlisted => Ok(Some(CommandNotice::Unlisted)),
+            ValidationResult::Listed => Ok(None),
+        }
     }
 
     pub(super) fn replace(

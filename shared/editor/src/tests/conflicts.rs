@@ -12,11 +12,11 @@ use super::*;
 const ROWS: usize = 4;
 
 impl Fixture {
-    fn conflicts(&self) -> Vec<Conflict> {
+    pub(super) fn conflicts(&self) -> Vec<Conflict> {
         self.document.conflicts(&Default::default()).conflicts
     }
 
-    fn fork(&self, client: u64, name: &str) -> Fixture {
+    pub(super) fn fork(&self, client: u64, name: &str) -> Fixture {
         let document = SheetDocument::load(client, &self.document.document().snapshot().unwrap()).unwrap();
         Fixture { document, user: EditorUser::writer(name) }
     }
@@ -35,7 +35,7 @@ impl Fixture {
         self.conflicts().into_iter().map(|conflict| conflict.lost.value).collect()
     }
 
-    fn resolve_all(&mut self, keep: &str) {
+    pub(super) fn resolve_all(&mut self, keep: &str) {
         let ids = Vec::from_iter(self.conflicts().into_iter().map(|conflict| conflict.id));
         self.run(json!({"do": "resolve_conflicts", "conflicts": ids, "keep": keep})).unwrap();
     }
@@ -49,7 +49,7 @@ fn send(users: &mut [Fixture], from: usize, to: usize) {
     users[to].document.apply(&[&update]).1.remove(0).unwrap();
 }
 
-fn synchronize(users: &mut [Fixture]) {
+pub(super) fn synchronize(users: &mut [Fixture]) {
     (1..users.len()).for_each(|user| send(users, user, 0));
     (1..users.len()).for_each(|user| send(users, 0, user));
     users.iter().for_each(|user| assert_eq!(user.conflicts(), users[0].conflicts()));

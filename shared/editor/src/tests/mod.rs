@@ -3,11 +3,14 @@
 mod base;
 mod conflicts;
 mod duplicates;
+mod entry;
 mod filters;
+mod growth;
 mod intent;
 mod neighbors;
 mod paste;
 mod public;
+mod rebase;
 mod records;
 mod sheets;
 

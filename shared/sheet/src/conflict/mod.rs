@@ -8,10 +8,12 @@
 //! # Layout
 //!
 //! - `records`: the stored records and their index. `tracking`: keeps them in sync with edits.
+//! - `same_row`: separates two records that were entered in the same row.
 //! - `seen`: tracks which writes a user had seen when they started a command.
 //! - `torn_ranges`: conflicts between a row or column move and a concurrently written range reference.
 
 mod records;
+mod same_row;
 mod seen;
 mod torn_ranges;
 mod tracking;
@@ -19,8 +21,8 @@ mod tracking;
 use std::collections::BTreeSet;
 
 pub use records::removes_many_cells;
+pub(crate) use records::{BatchId, Records, StoredBatches, WriteTarget, conflict_id};
 use records::{RecordKey, as_rewrite};
-pub(crate) use records::{Records, WriteTarget};
 pub use seen::SeenToken;
 use serde::{Deserialize, Serialize};
 pub(crate) use torn_ranges::TornRanges;
@@ -70,6 +72,8 @@ pub struct Conflict {
     pub lost: AuthoredValue,
     /// The cell's current value. After a deletion, it is empty and attributed to the user who deleted it.
     pub current: AuthoredValue,
+    /// True if both users entered a record in the last row of a list, so that `keep` can be `both`.
+    pub can_keep_both: bool,
 }
 
 /// One side of a conflict.
@@ -99,6 +103,8 @@ pub enum ConflictSide {
     Current,
     /// Restores the lost value. If its row, column or sheet was deleted, that is restored too.
     Lost,
+    /// Moves everything that the lost value's author entered in the row to a new row below it.
+    Both,
 }
 
 impl SheetDocument {
@@ -115,6 +121,7 @@ impl SheetDocument {
             (sheets.iter().position(|sheet| *sheet.id() == record.sheet), self.record_position(record))
         };
         let mut open: Vec<&RecordKey> = self.tracker.open().collect();
+        open.retain(|record| !self.rebase.adjustments.dismisses_conflict(record));
         open.sort_by_cached_key(|record| place(record));
         let total = self.tears.open().count() + open.len();
         let tears = self.tears.open().filter_map(|(id, tear)| self.describe_move_conflict(id, tear));
@@ -132,9 +139,16 @@ impl SheetDocument {
     ///
     /// Fails with [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`]
     /// if there are more than [`CONFLICTS_LISTED_MAX`] ids, or [`EditError::Broken`] if the document is
-    /// corrupt.
+    /// corrupt. [`ConflictSide::Both`] fails with [`EditError::NotSeparable`] unless there is exactly one id,
+    /// and its conflict has [`Conflict::can_keep_both`].
     pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<SheetEdit, EditError> {
         EditError::check_limit(ids.len(), CONFLICTS_LISTED_MAX)?;
+        if keep == ConflictSide::Both {
+            let [id] = ids else { return Err(EditError::NotSeparable) };
+            let is_unresolved = |record: &RecordKey| self.tracker.is_unresolved(record);
+            let record = RecordKey::parse(id).filter(is_unresolved).ok_or(EditError::NoConflict)?;
+            return self.as_one_step(|document| document.keep_both(&record));
+        }
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
         let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
         let kept = Vec::from_iter(
@@ -211,6 +225,7 @@ impl SheetDocument {
             moved: None,
             lost: side(self.records.value(record), Some(*batch)),
             current: side(current.as_ref(), rival.map(|(rival, _)| rival.batch)),
+            can_keep_both: self.shared_row(record).is_some(),
         }
     }
 

@@ -1,8 +1,10 @@
 //! Cell write records stored in the Yjs document, and an index for looking them up.
 //!
-//! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, target, value, …]`.
+//! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, …, frontier]`.
 //! Any replica can delete from a batch, but only the batch's author inserts into it, so concurrent records
-//! never collide. The root `resolvedConflicts` holds the [`RecordKey`] of each resolved conflict.
+//! never collide. Batches from earlier releases have no [`Frontier`], and those releases ignore it.
+//!
+//! The root `resolvedConflicts` holds the [`RecordKey`] of each resolved conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,7 +25,8 @@ use super::SeenToken;
 use super::torn_ranges::TEAR;
 use crate::document::read;
 use crate::edit::base36;
-use crate::{SheetId, key};
+use crate::rebase::Frontier;
+use crate::{Cell, SheetId, key};
 
 /// The maximum number of records in a batch. The whole batch is reread whenever one of its records is
 /// removed.
@@ -34,9 +37,9 @@ pub(super) const SMALL_EDIT_CELLS: usize = 2;
 
 /// Identifies a batch by its Lamport timestamp and the replica that wrote it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct BatchId {
-    pub(super) time: u64,
-    pub(super) client: ClientId,
+pub(crate) struct BatchId {
+    pub(crate) time: u64,
+    pub(crate) client: ClientId,
 }
 
 /// The target of a write: a cell, or the deletion flag of a sheet, row or column.
@@ -89,6 +92,8 @@ pub(crate) struct Records {
     batches: BTreeMap<BatchId, RecordBatch>,
     /// The Lamport timestamp of each replica's latest batch.
     latest: BTreeMap<ClientId, u64>,
+    /// The batches that were added, changed or removed since [`Records::take_changed_batches`].
+    changed_batches: BTreeSet<BatchId>,
     stale: Arc<Mutex<UnindexedChanges>>,
     confirmations_changed: Arc<AtomicBool>,
 }
@@ -118,8 +123,8 @@ impl Records {
             flag.fetch_or(event.keys(txn).keys().any(|id| id.starts_with(TEAR)), Ordering::Relaxed);
             sink.lock().resolved.extend(event.keys(txn).keys().filter_map(|id| RecordKey::parse(id)));
         });
-        let (values, batches, latest) = Default::default();
-        Records { root, resolved, values, batches, latest, stale, confirmations_changed }
+        let (values, batches, latest, changed_batches) = Default::default();
+        Records { root, resolved, values, batches, latest, changed_batches, stale, confirmations_changed }
     }
 
     /// Returns true if a move conflict was resolved or reopened since the last call.
@@ -131,10 +136,11 @@ impl Records {
     pub(super) fn refresh(&mut self, txn: &impl ReadTxn) -> Vec<(SheetId, WriteTarget)> {
         let UnindexedChanges { batches, resolved } = std::mem::take(&mut *self.stale.lock());
         let mut changed: Vec<_> = resolved.into_iter().map(|record| (record.sheet, record.target)).collect();
+        self.changed_batches.extend(&batches);
         for id in batches {
             let mut removed: BTreeSet<_> =
                 self.batches.remove(&id).iter().flat_map(|old| old.keys(id)).collect();
-            if let Some((batch, values)) = self.read_batch(txn, id) {
+            if let Some((batch, values)) = read_batch(txn, &self.root, id) {
                 for (record, value) in
                     batch.keys(id).zip(values).filter(|(record, _)| !removed.remove(record))
                 {
@@ -142,8 +148,7 @@ impl Records {
                     self.values.insert(record, value);
                 }
                 self.batches.insert(id, batch);
-                let latest = self.latest.entry(id.client).or_default();
-                *latest = id.time.max(*latest);
+                self.advance_clock(id);
             }
             for record in removed {
                 self.values.remove(&record);
@@ -153,17 +158,14 @@ impl Records {
         changed
     }
 
-    fn read_batch(&self, txn: &impl ReadTxn, id: BatchId) -> Option<(RecordBatch, Vec<Any>)> {
-        let Out::YArray(array) = self.root.get(txn, &id.to_string())? else { return None };
-        let mut items = array.iter(txn);
-        let mut pairs = std::iter::from_fn(|| match (items.next()?, items.next()?) {
-            (Out::Any(Any::String(first)), Out::Any(second)) => Some((first, second)),
-            _ => None,
-        });
-        let (sheet, Any::String(author)) = pairs.next()? else { return None };
-        let (targets, values) =
-            pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (WriteTarget::parse(target), value)).unzip();
-        Some((RecordBatch { sheet, author, targets }, values))
+    /// Records that the replica has seen a batch or a logged operation.
+    pub(crate) fn advance_clock(&mut self, id: BatchId) {
+        let latest = self.latest.entry(id.client).or_default();
+        *latest = id.time.max(*latest);
+    }
+
+    pub(crate) fn take_changed_batches(&mut self) -> BTreeSet<BatchId> {
+        std::mem::take(&mut self.changed_batches)
     }
 
     /// Adds a sheet's write records to the document, in new batches numbered after `last`.
@@ -173,14 +175,17 @@ impl Records {
         last: &mut BatchId,
         (sheet, author): (&str, &str),
         records: &[(WriteTarget, Any)],
+        frontier: &Frontier,
     ) {
+        let frontier = Any::from(frontier.encode());
         for records in records.chunks(BATCH_RECORDS_MAX) {
             last.time = last.time.saturating_add(1);
             let pairs =
                 records.iter().flat_map(|(target, value)| [Any::String(target.encode()), value.clone()]);
             let array = self.root.insert(txn, last.to_string(), ArrayPrelim::default());
             // Use `insert_range`, which stores the values as a single block. A prefilled array would not.
-            array.insert_range(txn, 0, [sheet, author].map(Any::from).into_iter().chain(pairs));
+            let header = [sheet, author].map(Any::from);
+            array.insert_range(txn, 0, header.into_iter().chain(pairs).chain([frontier.clone()]));
         }
     }
 
@@ -276,6 +281,59 @@ impl Records {
     }
 }
 
+fn read_batch(txn: &impl ReadTxn, root: &MapRef, id: BatchId) -> Option<(RecordBatch, Vec<Any>)> {
+    let Out::YArray(array) = root.get(txn, &id.to_string())? else { return None };
+    let mut items = array.iter(txn);
+    let mut pairs = std::iter::from_fn(|| match (items.next()?, items.next()?) {
+        (Out::Any(Any::String(first)), Out::Any(second)) => Some((first, second)),
+        _ => None,
+    });
+    let (sheet, Any::String(author)) = pairs.next()? else { return None };
+    let (targets, values) =
+        pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (WriteTarget::parse(target), value)).unzip();
+    Some((RecordBatch { sheet, author, targets }, values))
+}
+
+/// Reads batches directly from a document, without an index.
+pub(crate) struct StoredBatches<'t, T> {
+    txn: &'t T,
+    root: Option<MapRef>,
+}
+
+/// The cells in a batch.
+pub(crate) struct CellWrites {
+    pub(crate) sheet: SheetId,
+    pub(crate) author: Arc<str>,
+    /// Each cell's stored key and the content that was written, which is `None` if the cell was cleared.
+    pub(crate) cells: Vec<(Arc<str>, Option<Cell>)>,
+}
+
+impl<'t, T: ReadTxn> StoredBatches<'t, T> {
+    pub(crate) fn new(txn: &'t T) -> StoredBatches<'t, T> {
+        StoredBatches { txn, root: txn.get_map(CELL_WRITES) }
+    }
+
+    pub(crate) fn ids(&self) -> BTreeSet<BatchId> {
+        self.root.iter().flat_map(|root| root.keys(self.txn)).filter_map(BatchId::parse).collect()
+    }
+
+    /// Returns the operations that a batch's author had seen, or `None` if the batch does not say.
+    pub(crate) fn frontier(&self, id: BatchId) -> Option<Frontier> {
+        let Out::YArray(array) = self.root.as_ref()?.get(self.txn, &id.to_string())? else { return None };
+        let len = Some(array.len(self.txn)).filter(|len| len % 2 == 1)?;
+        Some(Frontier::parse(&read::shared_text(array.get(self.txn, len - 1)?)?))
+    }
+
+    pub(crate) fn cell_writes(&self, id: BatchId) -> Option<CellWrites> {
+        let (RecordBatch { sheet, author, targets }, values) = read_batch(self.txn, self.root.as_ref()?, id)?;
+        let cells = targets.into_iter().zip(values).filter_map(|(target, value)| {
+            let WriteTarget::Cell(key) = target else { return None };
+            Some((key, Cell::from_value(as_rewrite(&value).map_or(&value, |(formula, _)| formula))))
+        });
+        Some(CellWrites { sheet, author, cells: cells.collect() })
+    }
+}
+
 impl RecordBatch {
     fn keys(&self, batch: BatchId) -> impl Iterator<Item = RecordKey> {
         self.targets.iter().map(move |target| RecordKey {
@@ -290,8 +348,8 @@ impl RecordBatch {
 /// identify their targets, so the number of deleted write records is inferred from the records that the
 /// update adds.
 pub fn removes_many_cells(update: &Update<'_>) -> bool {
-    // Deleting a batch's last record also deletes the array and its header.
-    const RECORD_CLOCKS: usize = 5;
+    // Deleting a batch's last record also deletes the array, its header and its frontier.
+    const RECORD_CLOCKS: usize = 6;
     let deleted: usize = update.deletes.iter().map(|delete| delete.len as usize).sum();
     if deleted > SMALL_EDIT_CELLS * (1 + RECORD_CLOCKS) {
         return true;
@@ -336,7 +394,7 @@ impl BatchId {
         matches!(list, Any::Array(ids) if ids.binary_search_by_key(&Some(self), |id| BatchId::parse(as_text(id)?)).is_ok())
     }
 
-    pub(super) fn parse(text: &str) -> Option<BatchId> {
+    pub(crate) fn parse(text: &str) -> Option<BatchId> {
         let (time, client) = text.split_once('-')?;
         Some(BatchId {
             time: u64::from_str_radix(time, 36).ok()?,
@@ -399,6 +457,11 @@ impl WriteTarget {
     pub(super) fn read(&self, txn: &impl ReadTxn, sheets: &MapRef, sheet: &str) -> Any {
         value_or_null(self.entry(txn, sheets, sheet).and_then(|(map, key)| map.get(txn, &key)))
     }
+}
+
+/// Returns the id of the conflict that a batch's write to a cell would cause.
+pub(crate) fn conflict_id(sheet: &SheetId, key: &Arc<str>, batch: BatchId) -> String {
+    RecordKey { sheet: sheet.clone(), target: WriteTarget::Cell(key.clone()), batch }.to_string()
 }
 
 pub(super) fn value_or_null(entry: Option<Out>) -> Any {

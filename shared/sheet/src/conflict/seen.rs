@@ -27,7 +27,7 @@ impl SeenToken {
         SeenToken(batches)
     }
 
-    pub(super) fn includes(&self, batch: BatchId) -> bool {
+    pub(crate) fn includes(&self, batch: BatchId) -> bool {
         let latest = self.0.iter().find(|latest| latest.client == batch.client);
         // If the list is full, the latest write of any omitted replica is no newer than the last entry in the
         // list.

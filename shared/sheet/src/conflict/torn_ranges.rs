@@ -216,6 +216,7 @@ impl SheetDocument {
             moved: Some(tear.axis),
             lost: side(tear.meant, record.map_or("", |(record, _)| self.records.author(record.batch))),
             current: side(tear.meant.and(Some(tear.current)), &tear.mover),
+            can_keep_both: false,
         })
     }
 }

@@ -32,6 +32,9 @@ pub(crate) enum WriteKind {
     /// A new value. Undo and version restore can also write to deleted cells, which is not a conflict.
     #[default]
     Entry,
+    /// A value typed into one cell. Unlike other edits, it is based on the user's view and not on the
+    /// replica's workbook, so it can miss an operation that the replica has already applied.
+    Typed,
     /// A value restored by undo.
     Undo,
     /// A new value written to a deleted cell. The value must not be silently dropped.
@@ -124,6 +127,28 @@ impl SheetDocument {
         result
     }
 
+    /// Attributes some writes to a user whose view is up to date.
+    pub(crate) fn write_on_behalf_of<T>(
+        &mut self,
+        author: &str,
+        write: impl FnOnce(&mut SheetDocument) -> T,
+    ) -> T {
+        let writer = std::mem::replace(&mut self.tracker.writer, author.to_owned());
+        let seen = self.tracker.seen.take();
+        let result = write(self);
+        self.tracker.writer = writer;
+        self.tracker.seen = seen;
+        result
+    }
+
+    /// Returns the id for an operation that the current user is about to log.
+    pub(crate) fn next_operation_id(&mut self) -> BatchId {
+        let client = self.document.client();
+        let latest = self.records.latest_timestamp(client);
+        self.tracker.switch_writer(latest, self.undo_stacks.lock().author);
+        BatchId { time: latest.saturating_add(1), client }
+    }
+
     /// Attributes an existing value to the current user if they entered an identical value without having
     /// seen the existing one. This happens when a web client retries a command after reconnecting.
     pub(crate) fn claim_identical_value(
@@ -169,11 +194,15 @@ impl SheetDocument {
             let old = (self.records.value(record)?.clone(), self.records.author(record.batch).to_owned());
             Some(((record.sheet.clone(), record.target.clone()), old))
         }));
+        let frontier = self.rebase.log.frontier(|operation| {
+            let is_own = || operation.client == last.client && self.tracker.is_own_batch(operation.time);
+            self.tracker.kind != WriteKind::Typed || self.tracker.has_seen(operation) || is_own()
+        });
         let ((), update) = self.without_undo(|SheetDocument { document, records, .. }| {
             document.edit(|txn| {
                 records.remove(txn, &replaced);
                 for ((sheet, author), added) in &added {
-                    records.add(txn, &mut last, (sheet, author), added);
+                    records.add(txn, &mut last, (sheet, author), added, &frontier);
                 }
             })
         })?;
@@ -215,11 +244,16 @@ impl SheetDocument {
                 Some(_) => **old == value || self.can_discard(record),
             };
             replaced.extend(rivals.extract_if(.., is_replaced).map(|(record, _)| record.clone()));
+            // Another user may be storing the same adjustment, which must not undo a clear.
+            let is_settled =
+                || matches!(target, WriteTarget::Cell(key) if self.rebase.log.has_settled(sheet, key));
             let record = match value {
                 Any::Null if !target.is_cell() => continue,
                 // The record for a cleared cell identifies who cleared it in case of a conflict, and lets the
                 // history distinguish small edits from large ones.
-                Any::Null if rivals.is_empty() && targets.len() > SMALL_EDIT_CELLS => continue,
+                Any::Null if rivals.is_empty() && targets.len() > SMALL_EDIT_CELLS && !is_settled() => {
+                    continue;
+                }
                 _ if !target.is_cell() => {
                     let batches = BatchId::encode_list(deleted.get(target).into_iter().flatten().copied());
                     let beside = self.displaced_cells(sheet, target).into_iter().map(Any::from).collect();
@@ -462,8 +496,7 @@ impl SheetDocument {
 
     pub(super) fn locate(&self, sheet: &str, cell: &WriteTarget) -> Option<(&Sheet, CellKey)> {
         let WriteTarget::Cell(key) = cell else { return None };
-        let (sheet, (row, col)) = (self.workbook.sheet(sheet)?, key.split_once(':')?);
-        let row = sheet.rows().arrangement().display_row(sheet.rows().key_for_id(row)?, col);
-        Some((sheet, CellKey { row, col: sheet.cols().key_for_id(col)? }))
+        let sheet = self.workbook.sheet(sheet)?;
+        Some((sheet, sheet.key_for_stored(key)?))
     }
 }

@@ -1,9 +1,11 @@
 //! Tools for working with sheet data.
 //!
-//! - [`table`]: ranges with named columns. `totals`: total rows. [`filter`]: row filters.
+//! - [`table`]: ranges with named columns. `totals`: total rows. `auto_sum`: AutoSum.
+//! - [`filter`]: row filters.
 //! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.
 //! - [`search`]: find and replace. `series`: autofill. `lists`: detects tables in plain cells.
 
+mod auto_sum;
 pub mod filter;
 mod lists;
 pub mod names;

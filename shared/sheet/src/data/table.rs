@@ -71,7 +71,9 @@ impl SheetTable {
     }
 
     fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, SheetTable)> {
-        text.get(..START.len()).filter(|start| start.eq_ignore_ascii_case(START))?;
+        if !is_table_definition(text) {
+            return None;
+        }
         let [_, stored::StoredToken::Reference(cells), stored::StoredToken::Text(rest)] =
             Vec::from_iter(stored::tokenize(text))[..]
         else {
@@ -134,6 +136,11 @@ impl SheetTable {
             }
         })
     }
+}
+
+/// Returns true if a defined name's stored formula defines a table.
+pub(crate) fn is_table_definition(stored: &str) -> bool {
+    stored.get(..START.len()).is_some_and(|start| start.eq_ignore_ascii_case(START))
 }
 
 /// Returns the column names. Empty or duplicate headers are numbered, as in other spreadsheet apps.
@@ -213,6 +220,17 @@ impl Workbook {
             }
             _ => None,
         })
+    }
+
+    /// Like [`Self::refresh_tables`], but returns true if any column has a new name.
+    pub(crate) fn refresh_table_headers(&mut self) -> bool {
+        let headers = |workbook: &Workbook| -> Vec<Vec<String>> {
+            let tables = workbook.sheets().iter().flat_map(|sheet| &sheet.tables);
+            tables.map(|table| table.columns.clone()).collect()
+        };
+        let before = headers(self);
+        self.refresh_tables();
+        headers(self) != before
     }
 
     /// Recomputes the range and columns of every table after a change to defined names, rows, columns or

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::formula::convert::map_references;
 use crate::formula::scan::{FormulaToken, scan};
-use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
+use crate::{Axis, Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
 /// Maximum number of trailing rows treated as totals, such as subtotal, tax and grand total.
 const TOTAL_ROWS_MAX: usize = 8;
@@ -122,18 +122,44 @@ impl Workbook {
             .collect()
     }
 
-    /// Returns the formulas outside a list whose ranges cover all of its `old` rows, but none of the `new`
-    /// ones.
-    pub(crate) fn totals_missing_rows(&self, sheet: &Sheet, old: CellRange, new: CellRange) -> Vec<Position> {
-        let outside = sheet.formulas().filter_map(|(key, _)| sheet.locate(key));
-        let covers = |range: &CellRange| range.overlaps(&old) && range.first_row <= old.first_row;
-        let is_short = |formula: String| {
-            extend_ranges(&formula, old.last_row..new.first_row).is_some()
-                && referenced_ranges(&formula).iter().any(covers)
-                && referenced_ranges(&formula).iter().all(|range| range.rows() == 1 || covers(range))
+    /// Like [`Self::totals_to_extend`], but finds the totals to the right of a new number. Its column must
+    /// have been inserted, because a column that was always there holds something else, such as a budget.
+    pub(crate) fn row_totals_to_extend(
+        &self,
+        sheet: &Sheet,
+        entry: Position,
+        new: &BTreeSet<Position>,
+    ) -> Vec<Position> {
+        let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
+        let is_old = |at: &Position| is_filled(at) && !new.contains(at);
+        if !sheet.cols.is_inserted(entry.col) {
+            return Vec::new();
+        }
+        let is_amount = || match self.formula_at(sheet, entry) {
+            Some(_) => self.is_filled_along(sheet, entry, Axis::Col),
+            None => matches!(sheet.cell_at(entry.row, entry.col), Some(Cell::Number(_))),
         };
-        let outside = outside.filter(|at| !old.bounding_union(&new).contains((at.row, at.col)));
-        outside.filter(|at| self.formula_at(sheet, *at).is_some_and(is_short)).collect()
+        let misses_entry = |total: &Position| {
+            let Some(formula) = self.formula_at(sheet, *total) else { return false };
+            let left = (0..entry.col).rev().map(|col| Position { col, ..entry });
+            let Some(last_old) = left.skip_while(|at| new.contains(at)).take(GAP_ROWS_MAX).find(is_old)
+            else {
+                return false;
+            };
+            let read = referenced_ranges(&formula);
+            let ends_before = |range: &CellRange| (last_old.col..entry.col).contains(&range.last_col);
+            let sums_row =
+                |range: &CellRange| range.cols() > 1 && range.rows() == 1 && range.first_row == entry.row;
+            read.iter().any(sums_row)
+                && read.iter().all(|range| match range.cols() {
+                    1 => !(last_old.col + 1..=entry.col).contains(&range.last_col),
+                    _ => ends_before(range),
+                })
+                && !self.is_filled_along(sheet, *total, Axis::Col)
+                && !self.is_filled_along(sheet, Position { col: total.col + 1, ..*total }, Axis::Col)
+        };
+        let right = (1..=TOTAL_ROWS_MAX).map(|cols| Position { col: entry.col + cols, ..entry });
+        right.filter(is_filled).take_while(|at| is_old(at) && misses_entry(at) && is_amount()).collect()
     }
 
     /// Returns true if one of the sheet's formulas has a range that starts in these cells.
@@ -151,8 +177,17 @@ impl Workbook {
 
     /// Returns true if a cell contains a copy of the formula above it.
     pub(crate) fn is_filled_down(&self, sheet: &Sheet, at: Position) -> bool {
-        let above = at.row.checked_sub(1).and_then(|row| self.formula_at(sheet, Position { row, ..at }));
-        let copy = above.and_then(|above| formula::shift(&above, 1, 0).ok());
+        self.is_filled_along(sheet, at, Axis::Row)
+    }
+
+    /// Returns true if a cell contains a copy of the formula in the previous row or column.
+    pub(crate) fn is_filled_along(&self, sheet: &Sheet, at: Position, axis: Axis) -> bool {
+        let (previous, rows, cols) = match axis {
+            Axis::Row => (at.row.checked_sub(1).map(|row| Position { row, ..at }), 1, 0),
+            Axis::Col => (at.col.checked_sub(1).map(|col| Position { col, ..at }), 0, 1),
+        };
+        let original = previous.and_then(|previous| self.formula_at(sheet, previous));
+        let copy = original.and_then(|original| formula::shift(&original, rows, cols).ok());
         copy.is_some() && copy == self.formula_at(sheet, at)
     }
 }

@@ -22,6 +22,7 @@ use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
 use super::conflict::{ConflictTracker, Records, SheetWrites, TornRanges, WriteKind};
 use super::entry::InputContext;
+use super::rebase::Rebase;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
 use changes::{SheetEdit, WorkbookChange};
@@ -42,6 +43,7 @@ pub struct SheetDocument {
     pub(super) tracker: ConflictTracker,
     touched: ChangeSink,
     pub(super) tears: TornRanges,
+    pub(super) rebase: Rebase,
     pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
 
@@ -80,7 +82,7 @@ impl SheetDocument {
             let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
             (txn.get_or_insert_map(SHEETS), others, Records::observe(&mut txn))
         };
-        let workbook = Workbook::read(&document).map_err(broken)?;
+        let workbook = Workbook::read_stored(&document).map_err(broken)?;
         let touched = observer::observe(&sheets, &others);
         let roots = [NAMES, NOTES, VALIDATIONS].into_iter().zip(&others);
         let undo_stacks =
@@ -96,10 +98,12 @@ impl SheetDocument {
             workbook,
             touched,
             tears: TornRanges::default(),
+            rebase: Rebase::default(),
             undo_stacks,
             records,
             tracker: ConflictTracker::default(),
         };
+        loaded.read_operation_log().map_err(broken)?;
         loaded.sync_after_transaction().map_err(broken)?;
         Ok(loaded)
     }
@@ -172,6 +176,7 @@ impl SheetDocument {
         edit: &mut SheetEdit,
         change: impl FnOnce(&mut TransactionMut<'_>, &MapRef),
     ) -> Result<(), EnginePanic> {
+        self.settle(edit)?;
         let sheets = &self.sheets;
         let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
         let (written, mut changes) = self.update_workbook()?;
@@ -182,6 +187,7 @@ impl SheetDocument {
         // A replica that received only the first update would briefly show a conflict.
         edit.merge_updates(first)?;
         self.update_conflicts(written, &mut changes)?;
+        self.update_adjustments(&mut changes)?;
         edit.changes.extend(changes);
         Ok(())
     }
@@ -207,20 +213,26 @@ impl SheetDocument {
     pub(super) fn sync_after_transaction(&mut self) -> Result<Vec<WorkbookChange>, EnginePanic> {
         let (written, mut changes) = self.update_workbook()?;
         self.update_conflicts(written, &mut changes)?;
+        self.update_adjustments(&mut changes)?;
         self.update_move_conflicts(&mut changes, false)?;
         Ok(changes)
     }
 
     fn update_workbook(&mut self) -> Result<(Vec<SheetWrites>, Vec<WorkbookChange>), EnginePanic> {
-        let touched = std::mem::take(&mut *self.touched.lock());
+        let mut touched = std::mem::take(&mut *self.touched.lock());
         let (sheets, others, workbook) = (&self.sheets, &self.others, &mut self.workbook);
         let arrangement =
             |workbook: &Workbook, id: &str| Some(workbook.sheet(id)?.rows.arrangement().clone());
         let mut written = touched.sheet_writes();
+        let has_new_operations = touched.has_new_operations();
+        touched.revert(&std::mem::take(&mut self.rebase.adjustments));
         let before: Vec<_> = written.iter().map(|it| arrangement(workbook, &it.sheet)).collect();
         let changes = self.document.read(|txn| touched.read(txn, sheets, others, workbook))?;
         for (written, before) in written.iter_mut().zip(before) {
             written.is_sorted = arrangement(workbook, &written.sheet) != before;
+        }
+        if has_new_operations {
+            self.read_operation_log()?;
         }
         Ok((written, changes))
     }

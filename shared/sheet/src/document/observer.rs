@@ -14,7 +14,7 @@ use crate::data::{notes, validation};
 use crate::grid::dimension::Axis;
 use crate::style::rules;
 use crate::workbook::{SheetId, Workbook};
-use crate::{chart, key};
+use crate::{chart, key, rebase};
 
 /// Parts of the document that changed since the last sync.
 #[derive(Debug, Default)]
@@ -22,6 +22,7 @@ pub(crate) struct DirtyState {
     /// Whether the sheet list, or a sheet's name or position, changed.
     sheets: bool,
     names: bool,
+    operations: bool,
     notes: bool,
     validations: bool,
     by_sheet: BTreeMap<SheetId, DirtySheet>,
@@ -98,6 +99,7 @@ impl DirtyState {
                         key::NAME | key::ORDER => self.sheets = true,
                         key::DELETED => (self.sheets, sheet.deleted) = (true, true),
                         key if key.starts_with(crate::properties::PREFIX) => self.sheets = true,
+                        key if key.starts_with(rebase::KEY) => self.operations = true,
                         key if chart::is_key(key) => sheet.charts = true,
                         _ => (self.sheets, sheet.whole) = (true, true),
                     }
@@ -136,6 +138,27 @@ impl DirtyState {
             SheetWrites { sheet: id.clone(), targets, is_sorted: false }
         };
         self.by_sheet.iter().map(written).collect()
+    }
+
+    /// Returns true if the operation log may have changed.
+    pub(crate) fn has_new_operations(&self) -> bool {
+        self.operations || self.sheets
+    }
+
+    /// Marks adjusted entries as changed, so that the workbook gets their stored values back.
+    pub(crate) fn revert(&mut self, adjustments: &rebase::Adjustments) {
+        for (path, entry) in adjustments.entries() {
+            let [_, sheet, part] = &path[..] else {
+                self.names = true;
+                continue;
+            };
+            let sheet = self.by_sheet.entry(sheet.clone()).or_default();
+            if **part == *key::CELLS {
+                sheet.cells.push(entry.into());
+            } else {
+                sheet.row_attributes.insert(entry.into());
+            }
+        }
     }
 
     /// Updates the workbook.
@@ -180,18 +203,8 @@ impl DirtyState {
             .iter()
             .any(|change| change.moves_cells() || has_tables && matches!(change, WorkbookChange::Cells(..)))
         {
-            let headings = |workbook: &Workbook| -> Vec<Vec<String>> {
-                workbook
-                    .sheets()
-                    .iter()
-                    .flat_map(|sheet| &sheet.tables)
-                    .map(|it| it.columns.clone())
-                    .collect()
-            };
-            let before = headings(workbook);
-            workbook.refresh_tables();
             // Formulas use table headers as column names.
-            if headings(workbook) != before && !changes.iter().any(WorkbookChange::moves_cells) {
+            if workbook.refresh_table_headers() && !changes.iter().any(WorkbookChange::moves_cells) {
                 changes.push(WorkbookChange::Names);
             }
         }

@@ -37,6 +37,13 @@ impl Workbook {
     ///
     /// Fails with [`EnginePanic`] if the document is corrupt, or the merge engine fails while reading it.
     pub fn read(document: &Document) -> Result<Workbook, EnginePanic> {
+        let mut workbook = Workbook::read_stored(document)?;
+        document.read(|txn| workbook.rebase(txn))?;
+        Ok(workbook)
+    }
+
+    /// Like [`Self::read`], but does not adjust concurrent writes to the operations that they missed.
+    pub(crate) fn read_stored(document: &Document) -> Result<Workbook, EnginePanic> {
         document.read(|txn| {
             let mut workbook = Workbook::default();
             if let Some(sheets) = txn.get_map(crate::SHEETS) {
@@ -65,7 +72,7 @@ impl Workbook {
     pub fn from_state(state: &[u8]) -> Result<Workbook, UpdateValidationError> {
         let (rest, entries) = entries::split(state, &CELL_MAPS)?;
         let document = Document::load(DocumentKind::Sheet, READ_ONLY_CLIENT, &rest)?;
-        let mut workbook = Workbook::read(&document).map_err(|_| UpdateValidationError::Engine)?;
+        let mut workbook = Workbook::read_stored(&document).map_err(|_| UpdateValidationError::Engine)?;
         let maps = document.read(|txn| {
             let (sheets, mut maps) = (txn.get_map(crate::SHEETS), HashMap::new());
             for (at, sheet) in workbook.sheets().iter().enumerate() {
@@ -85,6 +92,7 @@ impl Workbook {
             sheet.update_rule_ranges();
         }
         workbook.refresh_tables();
+        document.read(|txn| workbook.rebase(txn)).map_err(|_| UpdateValidationError::Engine)?;
         Ok(workbook)
     }
 }

@@ -42,6 +42,8 @@ fn is_visible(workbook: &mut Workbook, path: &[&str]) -> Option<bool> {
                 [key::COL_ATTRIBUTES, key] if let Some(id) = key.strip_suffix("/f") => {
                     has_line(sheet.cols(), id)
                 }
+                // A logged definition outlives its name.
+                [key] if key.starts_with(crate::rebase::KEY) => false,
                 [key] if let Some(key) = key.strip_prefix(chart::PREFIX) => {
                     sheet.chart(key.rsplit_once('/')?.0).is_some()
                 }

@@ -40,6 +40,8 @@ pub(crate) struct UndoStacks {
     pub(crate) is_paused: bool,
     /// True while edits are grouped into one step.
     pub(crate) is_joining: bool,
+    /// True while ranges are being extended to a list's new records.
+    pub(crate) is_growing: bool,
     stacks: BTreeMap<(AuthorId, Direction), Stack>,
     /// Versions of the entries that were last written through this replica.
     versions: BTreeMap<MapPath, HashMap<Arc<str>, Version, RandomState>>,
@@ -80,6 +82,8 @@ pub(crate) struct UndoWrite {
     from: Version,
     /// The entry's version after the write.
     to: Version,
+    /// True if the write extended a range to a list's new records.
+    is_growth: bool,
 }
 
 /// The inverse of a row or column reordering.
@@ -166,16 +170,23 @@ impl UndoStacks {
         self.open.sort = Some((sheet.into(), slots));
     }
 
-    /// Splits the current undo step in two and ends it. Writes whose keys match the predicate go into the
-    /// second step.
-    pub(crate) fn split_step(&mut self, is_later: impl Fn(&str) -> bool) {
+    /// Splits the current undo step in two and ends it. The writes that extended ranges go into the second
+    /// step.
+    pub(crate) fn split_off_growth(&mut self) {
         let mut later = UndoEntry::default();
         for (path, writes) in &mut self.open.writes {
-            later.writes.insert(path.clone(), writes.extract_if(.., |write| is_later(&write.key)).collect());
+            later.writes.insert(path.clone(), writes.extract_if(.., |write| write.is_growth).collect());
         }
         self.end_step();
         self.open = later;
         self.end_step();
+    }
+
+    /// Keeps undo from restoring an entry, as if another user had overwritten it.
+    pub(crate) fn mark_as_overwritten(&mut self, path: &MapPath, key: &str) {
+        if let Some(versions) = self.versions.get_mut(path) {
+            versions.remove(key);
+        }
     }
 
     /// Pops the current author's next step, omitting entries that other users have since overwritten. The
@@ -184,15 +195,19 @@ impl UndoStacks {
         self.end_step();
         let stack = self.stacks.get_mut(&(self.author, direction))?;
         let mut step = stack.steps.pop_back()?;
-        let len = step.len();
-        stack.entries -= len;
+        stack.entries -= step.len();
+        let len = step.content_len();
         for (path, writes) in &mut step.writes {
             let versions = self.versions.get(path);
             writes.retain(|write| versions.and_then(|of| of.get(&write.key)) == Some(&write.from));
             // Sort the writes, since they were collected in hash map order.
             writes.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         }
-        let is_whole = step.len() == len;
+        let is_whole = step.content_len() == len;
+        // An operation stays in effect if other users have overwritten all of its writes.
+        if step.content_len() == 0 {
+            step.writes.clear();
+        }
         Some((step, is_whole))
     }
 
@@ -278,7 +293,7 @@ impl UndoStacks {
             let to = versions.insert(key.clone(), self.version).unwrap_or(self.version.wrapping_sub(1));
             // If a step writes an entry repeatedly, the first write has the old value.
             if to != self.version {
-                writes.push(UndoWrite { key, value, from: self.version, to });
+                writes.push(UndoWrite { key, value, from: self.version, to, is_growth: self.is_growing });
             }
         }
     }
@@ -288,6 +303,11 @@ impl UndoEntry {
     /// Returns the number of entries.
     pub(crate) fn len(&self) -> usize {
         self.writes.values().map(Vec::len).sum()
+    }
+
+    /// Returns the number of entries outside the operation log, whose entries anyone may evict.
+    fn content_len(&self) -> usize {
+        self.writes.values().flatten().filter(|write| !write.key.starts_with(crate::rebase::KEY)).count()
     }
 
     fn is_empty(&self) -> bool {

@@ -9,19 +9,16 @@ use std::sync::Arc;
 use yrs::Any;
 
 use super::cells::shared_key;
-use super::{Axis, CellRange, EditError, Position};
+use super::{Axis, CellRange, EditError};
 use crate::formula::convert::{current_address, replace_references, store_reference};
 use crate::formula::stored::StoredReference;
-use crate::grid::anchor::{self, MARK};
+use crate::grid::anchor;
 use crate::{
     Cell, CellKey, Chart, DimensionKey, NAMES, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, Workbook,
 };
 
-/// The prefix for growth tags that extend the range of a total.
-const TOTAL: &str = "total.";
-
 /// The cell that contains a formula. `None` for a defined name.
-type HostCell<'a> = Option<(&'a Sheet, CellKey)>;
+pub(super) type HostCell<'a> = Option<(&'a Sheet, CellKey)>;
 
 /// Stored formulas with new anchors.
 #[derive(Default)]
@@ -31,13 +28,6 @@ pub(super) struct ReanchoredFormulas {
 }
 
 impl SheetDocument {
-    /// Moves the automatic extension of totals out of the last edit and into a separate undo step, so the
-    /// user can undo it and still keep the entered value.
-    pub fn split_totals_undo_step(&mut self) {
-        let is_total = |key: &str| key.ends_with(MARK) && anchor::tags(key).any(|tag| tag.starts_with(TOTAL));
-        self.undo_stacks.lock().split_step(is_total);
-    }
-
     /// Calls `rewrite` on every stored formula and collects the formulas that changed.
     pub(super) fn reanchor_formulas(
         &self,
@@ -100,7 +90,7 @@ impl SheetDocument {
         let (sheet, tag, table) = (here.id().clone(), here.table_tag(table), table.clone());
         let mut formulas = self.reanchor_formulas(|stored, home| self.workbook.with_table_tags(stored, home));
         let own = self.workbook.names.get(&table.name);
-        let own = own.and_then(|stored| replace_references(stored, |it| add_tag(here, it, &tag)));
+        let own = own.and_then(|stored| replace_references(stored, |it| add_tag(here, Axis::Row, it, &tag)));
         formulas.names.extend(own.map(|stored| (table.name.clone(), stored)));
         let attached = self.attached_ranges(here).for_reanchoring();
         self.without_undo(|document| document.write_reanchored(edit, formulas))?;
@@ -140,55 +130,28 @@ impl SheetDocument {
         self.rewrite_formulas(edit, sheet, untagged.collect())
     }
 
-    /// Extends all ranges in the formula at `total` so that they end at the given row.
-    pub(super) fn extend_total(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        total: Position,
-        row: usize,
-    ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let key = here.key_at(total.row, total.col).ok_or(EditError::Beyond)?;
-        let Some(Cell::Formula(stored)) = here.cell(key) else { return Ok(()) };
-        let key = shared_key(here, key);
-        let known = anchor::tags(stored).find(|tag| tag.starts_with(TOTAL)).map(str::to_owned);
-        let tag = known.unwrap_or_else(|| here.rows.unused_tag(format!("{TOTAL}{}", key.replace(':', "."))));
-        let new = replace_references(stored, |reference| {
-            let range =
-                CellRange::from(&current_address(here, reference).filter(|_| reference.sheet.is_none())?);
-            let is_range = range.rows() > 1 || range.cols() == 1 && reference.last.is_some();
-            add_tag(here, reference, &tag).filter(|_| is_range)
-        });
-        let cells = new.map(|new| (here.id().clone(), [(key, new)].into())).into_iter().collect();
-        self.without_undo(|document| {
-            document.write_reanchored(edit, ReanchoredFormulas { cells, names: Vec::new() })
-        })?;
-        edit.extended_totals.push(total);
-        self.write_growth_mark(edit, sheet, &tag, row, true)
-    }
-
-    /// Moves the bottom or top edge of every range with the given tag to the given row.
+    /// Moves the end or the start of every range with the given tag to a row or column.
     pub(super) fn write_growth_mark(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
+        axis: Axis,
         tag: &str,
-        row: usize,
-        is_bottom: bool,
+        position: usize,
+        is_end: bool,
     ) -> Result<(), EditError> {
-        let rows = &self.sheet(sheet)?.rows;
-        let slot = rows.slot_at(row).ok_or(EditError::Beyond)?;
-        let line = |slot| rows.arrangement().rows.row(slot);
+        let lines = self.sheet(sheet)?.dimension(axis);
+        let slot = lines.slot_at(position).ok_or(EditError::Beyond)?;
+        let line = |slot| lines.arrangement().rows.row(slot);
         // A growth mark on a deleted row further up still extends the range to rows that other users
         // concurrently insert below that row.
-        let tops = rows.growth_marks(tag).filter(|mark| !mark.1 && rows.position(line(mark.0)).is_none());
+        let tops = lines.growth_marks(tag).filter(|mark| !mark.1 && lines.position(line(mark.0)).is_none());
         let top = tops
-            .fold(slot, |top, mark| if rows.comes_before(line(mark.0), line(top)) { mark.0 } else { top });
-        let old = rows.growth_marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_bottom);
-        let mut writes: Vec<_> = old.map(|(old, _)| (rows.growth_mark_key(old, tag), None)).collect();
-        writes.push((rows.growth_mark_key(slot, tag), Some(Any::Bool(is_bottom))));
-        self.write_attributes(edit, sheet, Axis::Row, writes)
+            .fold(slot, |top, mark| if lines.comes_before(line(mark.0), line(top)) { mark.0 } else { top });
+        let old = lines.growth_marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_end);
+        let mut writes: Vec<_> = old.map(|(old, _)| (lines.growth_mark_key(old, tag), None)).collect();
+        writes.push((lines.growth_mark_key(slot, tag), Some(Any::Bool(is_end))));
+        self.write_attributes(edit, sheet, axis, writes)
     }
 
     /// Returns growth marks for tables whose first or last row is being deleted. The marks ensure that a
@@ -263,18 +226,26 @@ impl Workbook {
             };
             let table = sheet.tables.iter().find(|table| table.is_covered_by(range));
             if table.is_some() { &mut inside } else { &mut outside }.push(range.rows());
-            add_tag(sheet, reference, &sheet.table_tag(table.filter(grows)?))
+            add_tag(sheet, Axis::Row, reference, &sheet.table_tag(table.filter(grows)?))
         });
         // The arguments of functions such as SUMPRODUCT must keep the same height.
         new.filter(|_| !inside.iter().any(|rows| outside.contains(rows)))
     }
 }
 
-/// Adds a tag to a stored range. Returns `None` if it already has the tag.
-fn add_tag(sheet: &Sheet, reference: &StoredReference<'_>, tag: &str) -> Option<String> {
-    let [one, other] = reference.rows().filter(|[_, other]| anchor::tags(other).all(|known| known != tag))?;
-    let slot = sheet.rows.id(sheet.rows.slot_at(current_address(sheet, reference)?.first.row?.position)?);
+/// Adds a tag to the last row or column of a stored range. Returns `None` if it already has the tag.
+pub(super) fn add_tag(
+    sheet: &Sheet,
+    axis: Axis,
+    reference: &StoredReference<'_>,
+    tag: &str,
+) -> Option<String> {
+    let is_untagged = |[_, other]: &[&str; 2]| anchor::tags(other).all(|known| known != tag);
+    let [one, other] = reference.anchors(axis).filter(is_untagged)?;
+    let lines = sheet.dimension(axis);
+    let (first, _) = CellRange::from(&current_address(sheet, reference)?).span(axis);
+    let slot = lines.id(lines.slot_at(first)?);
     let [one, other] = if one == other { [&*slot; 2] } else { [one, other] };
     let range = StoredReference { last: reference.last.or(Some(reference.first)), ..*reference };
-    Some(range.with_rows(one, &anchor::with_tag(other, tag)).to_text())
+    Some(range.with_anchors(axis, one, &anchor::with_tag(other, tag)).to_text())
 }

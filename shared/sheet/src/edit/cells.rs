@@ -1,20 +1,23 @@
 //! Cell content edits.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX};
 
+use super::growth::ListGrowth;
 use super::inherited_formats::inherited_format;
 use super::relative::PendingFormulas;
-use super::{CellRange, EditError, Position};
+use super::{Axis, CellRange, EditError, Position};
 use crate::action::DimensionRange;
 use crate::conflict::{WriteKind, WriteTarget};
-use crate::entry::CellInput;
+use crate::entry::{CellInput, signed_formula};
 use crate::format::{NumberFormat, NumberKind};
+use crate::formula::FormulaError;
 use crate::grid::cell::{Cell, is_text_format};
 use crate::style::Style;
-use crate::{CellKey, SHEETS, Sheet, SheetDocument, SheetEdit, WorkbookChange, formula, key};
+use crate::{CellKey, SHEETS, Sheet, SheetDocument, SheetEdit, Workbook, WorkbookChange, formula, key};
 
 impl SheetDocument {
     /// Enters user input into a cell. A formula entered in an empty table column is copied to the entire
@@ -26,8 +29,13 @@ impl SheetDocument {
     /// formula, or [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not
     /// exist or the document is corrupt.
     pub fn enter_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
-        let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
-        let mut edit = self.enter_inputs(sheet, &[(at, typed)])?;
+        self.write_as(WriteKind::Typed, |document| document.enter_typed_input(sheet, at, typed))
+    }
+
+    fn enter_typed_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
+        let here = self.sheet(sheet)?;
+        let was_empty = here.cell_at(at.row, at.col).is_none();
+        let mut edit = self.enter_inputs(sheet, &[(at, &here.as_typed_in(at, typed))])?;
         self.detach_total_row(&mut edit, sheet, at)?;
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
@@ -140,9 +148,8 @@ impl SheetDocument {
         if let Some((old, new)) =
             ranges.filter(|(old, _)| !here.tables.iter().any(|it| it.range.overlaps(old)))
         {
-            for total in self.workbook.totals_missing_rows(here, old, new) {
-                self.extend_total(&mut edit, sheet, total, new.last_row)?;
-            }
+            let growth = ListGrowth { axis: Axis::Row, records: old, end: new.last_row };
+            self.grow_list(&mut edit, sheet, growth, None)?;
         }
         Ok(edit)
     }
@@ -268,6 +275,7 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let mut cells = Vec::with_capacity(contents.len());
         let (here, mut filled, mut originals) = (self.sheet(sheet)?, Vec::new(), Vec::new());
+        let mut new_formulas = Vec::new();
         let formulas = PendingFormulas::new(&self.workbook, here, &contents);
         // The source formula of the copies needs relative anchors too.
         let original = |at: Position| {
@@ -291,17 +299,21 @@ impl SheetDocument {
             }
             if here.cells.get(&key) != cell.as_ref() {
                 filled.extend(cell.is_some().then_some(at));
+                if !here.tables.is_empty() && matches!(cell, Some(Cell::Formula(_))) {
+                    new_formulas.push((at, matches!(here.cell(key), Some(Cell::Formula(_)))));
+                }
                 cells.push((shared_key(here, key), cell));
             }
         }
         self.rewrite_formulas(edit, sheet, originals)?;
         self.write_cells(edit, sheet, cells)?;
+        self.log_filled_columns(edit, sheet, &new_formulas)?;
         self.unmerge_to_reveal_content(edit, sheet, &filled)
     }
 
-    /// Writes typed, pasted or autofilled content. Any totals below the new values are extended to include
+    /// Writes typed, pasted or autofilled content. Any totals after the new values are extended to include
     /// them.
-    pub(super) fn write_entries(
+    pub(crate) fn write_entries(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -312,25 +324,6 @@ impl SheetDocument {
             contents.iter().map(|(at, _)| *at).partition(|at| here.cell_at(at.row, at.col).is_none());
         self.write_contents(edit, sheet, contents)?;
         self.extend_totals(edit, sheet, &new, &replaced)
-    }
-
-    /// Extends the totals below the `new` cells to include those cells. Skips totals in `replaced`, which the
-    /// same edit overwrote.
-    pub(super) fn extend_totals(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        new: &BTreeSet<Position>,
-        replaced: &BTreeSet<Position>,
-    ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let filled = new.iter().filter(|at| here.cell_at(at.row, at.col).is_some());
-        let totals = filled.flat_map(|entry| {
-            self.workbook.totals_to_extend(here, *entry, new).into_iter().map(|total| (total, entry.row))
-        });
-        // The entries are in ascending order, so the map keeps the closest entry above each total.
-        let totals: BTreeMap<Position, usize> = totals.filter(|(at, _)| !replaced.contains(at)).collect();
-        totals.into_iter().try_for_each(|(total, row)| self.extend_total(edit, sheet, total, row))
     }
 
     pub(super) fn build_cell(
@@ -344,12 +337,7 @@ impl SheetDocument {
             CellInput::Number(number, _) => Cell::Number(number),
             CellInput::Bool(value) => Cell::Bool(value),
             CellInput::Text(text) => Cell::Text(text.into()),
-            CellInput::Formula(text) => {
-                let stored = formula::to_stored(&text, &self.workbook, sheet.id())?;
-                Cell::Formula(
-                    self.workbook.with_table_tags(&stored, Some((sheet, key))).unwrap_or(stored).into(),
-                )
-            }
+            CellInput::Formula(text) => self.workbook.formula_cell(sheet, key, &text)?,
         }))
     }
 
@@ -363,7 +351,7 @@ impl SheetDocument {
         self.write_as(WriteKind::Rewrite, |document| document.write_cells(edit, sheet, formulas))
     }
 
-    pub(super) fn write_cells(
+    pub(crate) fn write_cells(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -382,6 +370,23 @@ impl SheetDocument {
             self.expand_table(edit, sheet, (&table, axis), &changed.unwrap_or_default())?;
         }
         Ok(())
+    }
+}
+
+impl Sheet {
+    /// Returns typed input with `=` in front if it is a formula that starts with a sign. Pasted and imported
+    /// text is never treated this way.
+    pub fn as_typed_in<'t>(&self, at: Position, typed: &'t str) -> Cow<'t, str> {
+        let format = self.key_at(at.row, at.col).and_then(|key| self.number_format(key));
+        signed_formula(typed).filter(|_| !is_text_format(format)).map_or(typed.into(), Cow::Owned)
+    }
+}
+
+impl Workbook {
+    /// Returns the stored form of a formula that is entered in a cell.
+    pub(crate) fn formula_cell(&self, sheet: &Sheet, key: CellKey, text: &str) -> Result<Cell, FormulaError> {
+        let stored = formula::to_stored(text, self, sheet.id())?;
+        Ok(Cell::Formula(self.with_table_tags(&stored, Some((sheet, key))).unwrap_or(stored).into()))
     }
 }
 
@@ -450,7 +455,7 @@ fn reconcile_format(old: Option<&str>, number: f64, written: Option<String>) -> 
 }
 
 /// Returns a cell's key in the shared maps.
-pub(super) fn shared_key(sheet: &Sheet, key: CellKey) -> Arc<str> {
+pub(crate) fn shared_key(sheet: &Sheet, key: CellKey) -> Arc<str> {
     let mut text = String::with_capacity(20);
     // Imports call this for millions of cells, so the common case avoids allocating ids.
     if sheet.rows.arrangement().columns.is_empty() {

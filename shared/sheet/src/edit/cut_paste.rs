@@ -3,7 +3,9 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use shared::limits::{
+    FORMULA_STORED_BYTES_MAX, LOGGED_CUT_CELLS_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX,
+};
 use yrs::Map;
 
 use super::cells::shared_key;
@@ -16,6 +18,7 @@ use crate::formula::convert::{current_address, store_reference};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
+use crate::rebase::Operation;
 use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId};
 
 /// Cut cells, identified by row and column id so they can be found even if another user moves them.
@@ -168,6 +171,12 @@ impl SheetDocument {
             arrivals.push((shared_key(into, there), cell));
             looks.push((at, from.style(*key).cloned()));
         }
+        let logged = (!filled.is_empty() && keys.len() <= LOGGED_CUT_CELLS_MAX).then(|| {
+            let old_keys = keys.iter().map(|key| shared_key(from, *key).to_string());
+            let cells = old_keys.zip(arrivals.iter().map(|(key, _)| key.to_string())).collect();
+            let blank = arrivals.iter().filter(|(_, cell)| cell.is_none()).map(|(key, _)| key.to_string());
+            Operation::Cut { to: sheet.to_owned(), cells, blank: blank.collect() }
+        });
         let taken: HashSet<Arc<str>> = arrivals.iter().map(|(key, _)| key.clone()).collect();
         let is_taken = |key: &Arc<str>| from.id() == into.id() && taken.contains(key);
         let left: Vec<CellKey> = keys.into_iter().filter(|key| !is_taken(&shared_key(from, *key))).collect();
@@ -220,6 +229,9 @@ impl SheetDocument {
             })?;
         }
         self.extend_totals(&mut edit, sheet, &new, &replaced)?;
+        if let Some(operation) = logged {
+            self.log_operation(&mut edit, &cut.sheet, operation)?;
+        }
         Ok(edit)
     }
 
@@ -249,45 +261,9 @@ impl SheetDocument {
 }
 
 impl MoveMapping<'_> {
-    /// Returns a stored formula with updated references, or `None` if nothing changes. `home` is the
-    /// formula's sheet, or `None` for a defined name. `is_moved` is true if the formula itself moves.
+    /// See [`remap_moved_references`].
     fn remap_formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
-        let new_home = if is_moved { Some(&**self.to.id()) } else { home };
-        let mut changed = false;
-        let mut out = String::with_capacity(stored.len() + 16);
-        for piece in tokenize(stored) {
-            match piece {
-                StoredToken::Text(text) => out.push_str(text),
-                StoredToken::Broken => out.push_str(REF_ERROR),
-                StoredToken::Reference(reference) => {
-                    let sheet = reference.sheet.or(home);
-                    let is_source = sheet == Some(self.from.id());
-                    if let Some(target) = is_source.then(|| self.remap_reference(&reference)).flatten() {
-                        let named = Some(&**self.to.id()).filter(|id| Some(*id) != new_home);
-                        let tag =
-                            self.to.growth_tag(CellRange::from(&target)).filter(|_| reference.is_tagged());
-                        if store_reference(&mut out, named, self.to, &target, tag.as_deref()).is_none() {
-                            out.push_str(REF_ERROR);
-                        }
-                        changed = true;
-                        continue;
-                    }
-                    // A relative anchor would still point to the formula's old cell.
-                    if is_source && is_moved && reference.is_relative() {
-                        let named = sheet.filter(|_| sheet != new_home);
-                        current_address(self.from, &reference)
-                            .and_then(|target| store_reference(&mut out, named, self.from, &target, None))
-                            .unwrap_or_else(|| out.push_str(REF_ERROR));
-                        changed = true;
-                        continue;
-                    }
-                    let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..reference };
-                    changed |= written != reference;
-                    written.write(&mut out);
-                }
-            }
-        }
-        changed.then_some(out)
+        remap_moved_references(stored, [self.from, self.to], home, is_moved, |it| self.remap_reference(it))
     }
 
     /// Returns a reference's new address if all the cells it refers to are being moved.
@@ -309,4 +285,51 @@ impl MoveMapping<'_> {
         };
         Some(Reference { first: corner(old.first)?, last })
     }
+}
+
+/// Returns a stored formula whose references follow cells that move between two sheets, or `None` if nothing
+/// changes. `home` is the formula's sheet, or `None` for a defined name. `is_moved` is true if the formula
+/// itself moves. `new_address` returns `None` for a reference to cells that stay.
+pub(crate) fn remap_moved_references(
+    stored: &str,
+    [from, to]: [&Sheet; 2],
+    home: Option<&str>,
+    is_moved: bool,
+    new_address: impl Fn(&StoredReference<'_>) -> Option<Reference>,
+) -> Option<String> {
+    let new_home = if is_moved { Some(&**to.id()) } else { home };
+    let mut changed = false;
+    let mut out = String::with_capacity(stored.len() + 16);
+    for piece in tokenize(stored) {
+        match piece {
+            StoredToken::Text(text) => out.push_str(text),
+            StoredToken::Broken => out.push_str(REF_ERROR),
+            StoredToken::Reference(reference) => {
+                let sheet = reference.sheet.or(home);
+                let is_source = sheet == Some(from.id());
+                if let Some(target) = is_source.then(|| new_address(&reference)).flatten() {
+                    let named = Some(&**to.id()).filter(|id| Some(*id) != new_home);
+                    let tag = to.growth_tag(CellRange::from(&target)).filter(|_| reference.is_tagged());
+                    if store_reference(&mut out, named, to, &target, tag.as_deref()).is_none() {
+                        out.push_str(REF_ERROR);
+                    }
+                    changed = true;
+                    continue;
+                }
+                // A relative anchor would still point to the formula's old cell.
+                if is_source && is_moved && reference.is_relative() {
+                    let named = sheet.filter(|_| sheet != new_home);
+                    current_address(from, &reference)
+                        .and_then(|target| store_reference(&mut out, named, from, &target, None))
+                        .unwrap_or_else(|| out.push_str(REF_ERROR));
+                    changed = true;
+                    continue;
+                }
+                let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..reference };
+                changed |= written != reference;
+                written.write(&mut out);
+            }
+        }
+    }
+    changed.then_some(out)
 }

@@ -18,8 +18,8 @@ use super::import::Entries;
 use super::undo::content_checksum;
 use super::{Axis, EditError};
 use crate::document::read;
-use crate::formula::scan::{bracketed_len, is_word_char, quoted_len};
-use crate::formula::stored::{CLOSE, OPEN};
+use crate::formula::names::replace_names;
+use crate::formula::stored::OPEN;
 use crate::grid::move_log::MOVE;
 use crate::style::rules::{self, Operand, RuleEntry};
 use crate::{Cell, NOTES, SHEETS, SheetDocument, SheetEdit, SheetId, VALIDATIONS, Workbook, key};
@@ -163,7 +163,8 @@ impl Redirect {
     /// Returns the copy of a setting, chart property, style or attribute, unless it only applies to the
     /// original.
     fn entry(&self, (key, value): (Arc<str>, Any)) -> Option<(Arc<str>, Any)> {
-        if [key::NAME, key::ORDER, key::DELETED, key::MOVING].contains(&&*key) || key.ends_with(MOVE) {
+        let is_log_entry = key.ends_with(MOVE) || key.starts_with(crate::rebase::KEY);
+        if [key::NAME, key::ORDER, key::DELETED, key::MOVING].contains(&&*key) || is_log_entry {
             return None;
         }
         let value = match value {
@@ -181,23 +182,7 @@ impl Redirect {
     }
 
     fn formula(&self, stored: &str) -> String {
-        let (mut out, mut rest) = (String::with_capacity(stored.len()), stored);
-        while let Some(first) = rest.chars().next() {
-            let len = match first {
-                '"' | '\'' => quoted_len(rest, first).ok(),
-                '[' => bracketed_len(rest),
-                OPEN => rest.find(CLOSE),
-                '#' if rest.starts_with("#N/A") => Some("#N/A".len()),
-                _ => rest.find(|c| !is_word_char(c)).map(|len| len.max(first.len_utf8())),
-            };
-            let (token, after) = rest.split_at(len.unwrap_or(rest.len()));
-            // A range named `Rate` is neither the function `RATE(…)` nor the sheet `Rate!`.
-            let name = self.names.get(&token.to_lowercase()).filter(|(_, formula)| {
-                !after.starts_with(['(', '!', '?']) || formula.to_uppercase().contains("LAMBDA(")
-            });
-            out.push_str(name.map_or(token, |(name, _)| name));
-            rest = after;
-        }
-        out.replace(&self.old, &self.new)
+        let replacement = |name: &str| self.names.get(name).map(|(name, formula)| (&**name, &**formula));
+        replace_names(stored, replacement).replace(&self.old, &self.new)
     }
 }

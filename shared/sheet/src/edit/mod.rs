@@ -10,7 +10,7 @@
 //! - `tables`: creates and expands tables. `duplicate`: duplicates a sheet.
 //! - `outline`: row and column groups. `undo`: undoes an action.
 //! - `attached`: keeps objects that are attached to cells in place during a reordering.
-//! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
+//! - `sort`: sorts rows. `anchors`: re-anchors references. `growth`: extends the ranges that cover a list.
 //! - `reorder`: moves rows and columns. `filters`: shared filters. `autofill`: autofill.
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
 //! - `relative`: keeps running totals correct when rows are sorted concurrently.
@@ -29,6 +29,7 @@ mod dimensions;
 mod duplicate;
 mod filters;
 mod formatting;
+mod growth;
 mod import;
 mod inherited_formats;
 mod inserted_styles;
@@ -50,7 +51,9 @@ mod undo;
 
 use std::sync::Arc;
 
+pub(crate) use cells::shared_key;
 pub use clipboard::{Clipboard, PasteMode};
+pub(crate) use cut_paste::remap_moved_references;
 pub(crate) use dimensions::base36;
 pub use formatting::{BorderSides, StyleChange};
 pub use import::SkippedItems;
@@ -58,6 +61,7 @@ pub(super) use inherited_formats::InheritedFormatCache;
 pub use revert::cell_origin;
 use rustidocs_document::guard::EnginePanic;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
+pub(crate) use tables::MODEL_ROWS;
 use yrs::{Any, Map};
 
 use super::workbook::Sheet;
@@ -79,6 +83,9 @@ pub enum EditError {
     /// The conflict does not exist.
     #[error("this conflict has already been resolved")]
     NoConflict,
+    /// The conflict is not between two records in one row.
+    #[error("both values can be kept only if two users added a record in the same row")]
+    NotSeparable,
     /// The position is beyond the maximum size of a sheet.
     #[error("a sheet can have up to {SHEET_ROWS_MAX} rows and {SHEET_COLS_MAX} columns")]
     Beyond,
@@ -140,7 +147,7 @@ impl SheetDocument {
     }
 
     /// Writes entries to the shared map at `path` in one transaction. `None` removes an entry.
-    fn write_map(
+    pub(crate) fn write_map(
         &mut self,
         edit: &mut SheetEdit,
         path: &[&str],

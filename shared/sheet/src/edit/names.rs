@@ -5,6 +5,7 @@ use shared::limits::SHEET_NAMES_MAX;
 use super::{CellRange, EditError};
 use crate::data::names::is_valid_name;
 use crate::formula::stored::qualify_with_sheet;
+use crate::rebase::Operation;
 use crate::{NAMES, SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
@@ -19,7 +20,7 @@ impl SheetDocument {
     /// valid for a table, or [`EditError::Broken`] if the document is corrupt.
     pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         if formula.trim().is_empty() {
-            return self.write_name(name, None);
+            return self.write_name(sheet, name, None);
         }
         let cells = self.workbook.resolve_location(formula.trim().trim_start_matches('='), sheet);
         if let (Some((_, table)), Some((sheet, range))) = (self.workbook.table(name), cells) {
@@ -28,7 +29,7 @@ impl SheetDocument {
         let formula = formula::to_absolute(formula)?;
         let stored = formula::to_stored(&formula, &self.workbook, sheet)?;
         let stored = qualify_with_sheet(&stored, sheet);
-        self.write_name(name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
+        self.write_name(sheet, name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
     }
 
     /// Defines a named range.
@@ -45,10 +46,15 @@ impl SheetDocument {
         name: &str,
     ) -> Result<SheetEdit, EditError> {
         let stored = formula::reference_to(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
-        self.write_name(name, Some(format!("={stored}")))
+        self.write_name(sheet, name, Some(format!("={stored}")))
     }
 
-    fn write_name(&mut self, name: &str, stored: Option<String>) -> Result<SheetEdit, EditError> {
+    fn write_name(
+        &mut self,
+        sheet: &str,
+        name: &str,
+        stored: Option<String>,
+    ) -> Result<SheetEdit, EditError> {
         let known = self.workbook.canonical_name(name).map(str::to_owned);
         if known.is_none() && !is_valid_name(name) {
             return Err(EditError::Name);
@@ -56,6 +62,21 @@ impl SheetDocument {
         if known.is_none() && stored.is_some() && self.workbook.names.len() >= SHEET_NAMES_MAX {
             return Err(EditError::TooLarge);
         }
-        self.edit_map(&[NAMES], [(known.as_deref().unwrap_or(name), stored)])
+        let mut edit = self.edit_map(&[NAMES], [(known.as_deref().unwrap_or(name), stored)])?;
+        if known.is_none() {
+            self.log_definition(&mut edit, sheet, name)?;
+        }
+        Ok(edit)
+    }
+
+    /// Logs a new name, so that it survives if another user has defined the same one concurrently.
+    pub(super) fn log_definition(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        name: &str,
+    ) -> Result<(), EditError> {
+        let Some(formula) = self.workbook.names.get(name).cloned() else { return Ok(()) };
+        self.log_operation(edit, sheet, Operation::DefineName { name: name.to_owned(), formula })
     }
 }

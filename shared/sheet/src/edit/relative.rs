@@ -59,7 +59,7 @@ impl Cell {
 
 impl Sheet {
     /// Returns the formula with relative anchors for the cell at `key`, or `None` if no anchors are needed.
-    pub(super) fn with_relative_anchors(&self, cell: &Cell, key: CellKey) -> Option<Cell> {
+    pub(crate) fn with_relative_anchors(&self, cell: &Cell, key: CellKey) -> Option<Cell> {
         let Cell::Formula(stored) = cell else { return None };
         let row = self.rows.position(key.row)?;
         let mut is_needed = false;

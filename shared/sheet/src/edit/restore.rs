@@ -28,6 +28,7 @@ impl SheetDocument {
             let (mut edit, mut is_whole) = (document.begin(), true);
             let roots = |of: &SheetDocument| [&of.names, &of.notes, &of.validations].map(MapRef::clone);
             let pairs = roots(document).into_iter().zip(roots(earlier));
+            let (adjustments, seen) = document.adjustments_for_restore(earlier);
             let restored: Result<(), EnginePanic> = earlier.document.read(|old| {
                 document.mutate(&mut edit, |txn, sheets| {
                     pairs.for_each(|(map, before)| restore_values(txn, &map, old, &before));
@@ -35,6 +36,8 @@ impl SheetDocument {
                     for id in sheets.keys(txn).map(str::to_owned).collect::<Vec<_>>() {
                         restore_sheet(txn, sheets, old, &earlier.sheets, &id);
                     }
+                    adjustments.write_structure(txn, &seen);
+                    adjustments.write_cells(txn, None);
                 })
             })?;
             restored?;

@@ -1,15 +1,19 @@
 //! Operations on tables.
 
+use std::collections::BTreeMap;
+
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_NAMES_MAX, TABLE_COLS_MAX, TABLES_MAX};
 
+use super::cells::shared_key;
 use super::{CellRange, EditError, Position};
+use crate::rebase::Operation;
 use crate::{Axis, Cell, CellInput, CellKey, Sheet, SheetDocument, SheetEdit, SheetTable, formula};
 
 /// Maximum number of rows searched for formulas to copy into a new row.
 const MODEL_DISTANCE_MAX: usize = 100;
 
 /// Number of non-blank rows that determine the column formulas.
-const MODEL_ROWS: usize = 4;
+pub(crate) const MODEL_ROWS: usize = 4;
 
 impl SheetDocument {
     /// Converts a range with a header row to a table and assigns it an unused name. Any totals remain below
@@ -41,6 +45,7 @@ impl SheetDocument {
         };
         let mut edit = self.begin();
         self.write_table(&mut edit, sheet, &table)?;
+        self.log_definition(&mut edit, sheet, &table.name)?;
         Ok(edit)
     }
 
@@ -82,7 +87,7 @@ impl SheetDocument {
             )?;
         }
         let last_row = table.data_range().unwrap_or(table.range).last_row;
-        self.write_growth_mark(edit, sheet, &tag, last_row, true)?;
+        self.write_growth_mark(edit, sheet, Axis::Row, &tag, last_row, true)?;
         self.write_table(edit, sheet, table)?;
         // A growth mark cannot shrink the range of a chart or rule.
         let is_covering = |range: CellRange| range.rows() > 1 && old.is_covered_by(range);
@@ -184,7 +189,7 @@ impl SheetDocument {
         let tag = self.prepare_growth(edit, name)?;
         let added = CellRange { first_row: before.last_row + 1, ..table.range };
         self.untag_ranges_in_new_rows(edit, sheet, added)?;
-        self.write_growth_mark(edit, sheet, &tag, table.range.last_row, true)?;
+        self.write_growth_mark(edit, sheet, Axis::Row, &tag, table.range.last_row, true)?;
         self.fill_new_rows(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
     }
 
@@ -230,6 +235,7 @@ impl SheetDocument {
             self.write_growth_mark(
                 edit,
                 sheet,
+                Axis::Row,
                 &tag,
                 if is_bottom { at + count - 1 } else { at },
                 is_bottom,
@@ -292,6 +298,38 @@ impl SheetDocument {
                         .all(|other| other == at || here.cell_at(other.row, other.col).is_none())
             });
         column.map_or(Ok(()), |column| self.copy_template_row(edit, sheet, column, at.row, &[at.row]))
+    }
+
+    /// Logs each table column that an edit has filled with one formula. `formulas` are the cells that
+    /// received a formula, each with a flag that is true if it replaced another one.
+    pub(super) fn log_filled_columns(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        formulas: &[(Position, bool)],
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let mut operations = Vec::new();
+        for data in here.tables.iter().filter_map(SheetTable::data_range) {
+            let mut columns: BTreeMap<usize, (usize, bool)> = BTreeMap::new();
+            for (at, was_formula) in formulas.iter().filter(|(at, _)| data.contains((at.row, at.col))) {
+                let (count, replaces_formula) = columns.entry(at.col).or_default();
+                *count += 1;
+                *replaces_formula |= was_formula;
+            }
+
+            // The cell from which the column was filled is not written again.
+            for (col, (count, replaces_formula)) in columns {
+                let last = Position { row: data.last_row, col };
+                let is_filled = count + 1 >= data.rows()
+                    && (data.rows() == 1 || self.workbook.is_filled_down(here, last));
+                if let Some(key) = here.key_at(last.row, last.col).filter(|_| is_filled) {
+                    let cell = shared_key(here, key).to_string();
+                    operations.push(Operation::FillColumn { cell, replaces_formula });
+                }
+            }
+        }
+        operations.into_iter().try_for_each(|operation| self.log_operation(edit, sheet, operation))
     }
 
     /// Copies the styles of row `model`, and the column formulas of `rows`, into cells without their own.

@@ -79,18 +79,20 @@ impl SheetDocument {
     }
 
     fn undo_or_redo(&mut self, direction: Direction) -> Result<SheetEdit, EnginePanic> {
-        let Some((mut step, is_whole)) = self.undo_stacks.lock().pop(direction) else {
-            return Ok(SheetEdit::default());
-        };
+        // Settling determines which entries the step can still restore.
+        let mut edit = SheetEdit::default();
+        self.settle(&mut edit)?;
+        let Some((mut step, is_whole)) = self.undo_stacks.lock().pop(direction) else { return Ok(edit) };
         let len = step.len();
         self.skip_unsafe_deletions(&mut step, direction);
-        let mut edit = SheetEdit { is_partial: !is_whole || step.len() < len, ..SheetEdit::default() };
+        edit.is_partial = !is_whole || step.len() < len;
         let is_gone = |left: &Reordering| self.workbook.sheet(&left.sheet).is_none();
         edit.is_partial |= step.reordering.as_ref().is_some_and(is_gone);
         edit.is_partial |= step.sort.as_ref().is_some_and(|(sheet, slots)| self.is_any_deleted(sheet, slots));
         if step.moves && edit.is_partial {
             return Ok(edit);
         }
+        self.prepare_to_repeat_operations(&mut edit, &step)?;
         let held = self.slots_to_hold(&step);
         self.without_undo(|document| match step.reordering.take() {
             Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),

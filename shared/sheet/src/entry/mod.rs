@@ -17,6 +17,7 @@ mod number;
 
 pub(super) use edit_text::to_input_text;
 
+use super::formula::scan::{FormulaToken, scan};
 use super::locale::Locale;
 
 /// Parsed cell input.
@@ -82,6 +83,21 @@ impl CellInput {
             |(number, format)| CellInput::Number(number, format),
         )
     }
+}
+
+/// Returns the formula that a user means by typing `+B2+C2` or `-B2`, as on a numeric keypad. Returns `None`
+/// for any other input, such as a phone number or a list item.
+pub(crate) fn signed_formula(typed: &str) -> Option<String> {
+    let rest = typed.strip_prefix(['+', '-']).filter(|rest| !rest.starts_with(char::is_whitespace))?;
+    let formula = format!("={typed}");
+    let tokens = scan(rest).ok()?;
+    let is_arithmetic = |token: &FormulaToken<'_>| {
+        let FormulaToken::Text(text) = token else { return true };
+        let mut pieces = text.split_inclusive(|c: char| !c.is_alphanumeric() && c != '.');
+        pieces.all(|piece| piece.ends_with('(') || !piece.contains(char::is_alphabetic))
+    };
+    let has_reference = tokens.iter().any(|token| matches!(token, FormulaToken::Reference { .. }));
+    (has_reference && tokens.iter().all(is_arithmetic)).then_some(formula)
 }
 
 #[cfg(test)]

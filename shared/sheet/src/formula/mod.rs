@@ -12,6 +12,7 @@
 //! - [`stored`]: reads and writes the stored form.
 //! - [`convert`]: converts between the two forms: [`to_stored`], [`to_display`], [`shift`].
 //! - [`references`]: references in a formula that is being typed. [`structured`]: references to tables.
+//! - `names`: replaces defined names.
 //! - `known_moves`: tracks row and column moves while a formula is being typed.
 //! - [`functions`]: the function catalog, with help and metadata.
 //! - [`check`]: limits on length and nesting, checked before any engine parses a formula.
@@ -20,6 +21,7 @@ pub mod check;
 pub mod convert;
 pub mod functions;
 pub(crate) mod known_moves;
+pub(crate) mod names;
 pub mod references;
 pub mod scan;
 pub mod stored;

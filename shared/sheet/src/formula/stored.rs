@@ -1,6 +1,7 @@
 //! The stored form of references: ids between `⟦` and `⟧`.
 
 use super::scan::quoted_len;
+use crate::Axis;
 
 /// Starts a stored reference.
 pub const OPEN: char = '⟦';
@@ -130,6 +131,22 @@ impl<'a> StoredReference<'a> {
         [self.first, self.last.unwrap_or(self.first)].map(|corner| corner.row.is_some_and(|row| row.absolute))
     }
 
+    /// Returns the anchors of the first and last row or column, or `None` if the reference has no such ends.
+    pub(crate) fn anchors(&self, axis: Axis) -> Option<[&'a str; 2]> {
+        match axis {
+            Axis::Row => self.rows(),
+            Axis::Col => Some([self.first.col?.id, self.last.unwrap_or(self.first).col?.id]),
+        }
+    }
+
+    /// Returns true if both ends on an axis are absolute (`$`).
+    pub(crate) fn is_absolute(&self, axis: Axis) -> bool {
+        [self.first, self.last.unwrap_or(self.first)].into_iter().all(|corner| {
+            let end = if axis == Axis::Row { corner.row } else { corner.col };
+            end.is_some_and(|end| end.absolute)
+        })
+    }
+
     /// Returns true if the reference has a growth tag.
     pub(crate) fn is_tagged(&self) -> bool {
         self.rows().is_some_and(|[_, last]| crate::grid::anchor::tags(last).next().is_some())
@@ -149,6 +166,22 @@ impl<'a> StoredReference<'a> {
     pub(crate) fn with_rows(self, one: &'a str, other: &'a str) -> StoredReference<'a> {
         let with = |corner: StoredCorner<'a>, id| StoredCorner {
             row: corner.row.map(|row| StoredPart { id, ..row }),
+            ..corner
+        };
+        StoredReference {
+            first: with(self.first, one),
+            last: self.last.map(|last| with(last, other)),
+            ..self
+        }
+    }
+
+    /// Replaces the row or column anchors of the reference.
+    pub(crate) fn with_anchors(self, axis: Axis, one: &'a str, other: &'a str) -> StoredReference<'a> {
+        if axis == Axis::Row {
+            return self.with_rows(one, other);
+        }
+        let with = |corner: StoredCorner<'a>, id| StoredCorner {
+            col: corner.col.map(|col| StoredPart { id, ..col }),
             ..corner
         };
         StoredReference {

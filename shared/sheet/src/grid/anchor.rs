@@ -8,9 +8,9 @@
 //! | `@r3`, `@r3` | the single slot `r3` |
 //! | `r3^-1^r4^r7^c2` | *relative*: slot `r3` while cell `r7:c2` is in slot `r4`, else the row above it |
 //!
-//! A growth mark is stored as the row attribute `<slot>⟨tag⟩/e`. Its value is true for the bottom of a range
-//! and false for the top. A range is extended by adding a mark rather than moving its endpoint, so all
-//! concurrent additions are included.
+//! A growth mark is stored as the row or column attribute `<slot>⟨tag⟩/e`. Its value is true for the end of a
+//! range and false for the start. A range is extended by adding a mark rather than moving its endpoint, so
+//! all concurrent additions are included.
 
 use std::borrow::Cow;
 

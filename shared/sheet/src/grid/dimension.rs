@@ -97,6 +97,14 @@ pub struct Dimension {
 }
 
 impl Axis {
+    /// Returns the perpendicular axis.
+    pub(crate) const fn other(self) -> Axis {
+        match self {
+            Axis::Row => Axis::Col,
+            Axis::Col => Axis::Row,
+        }
+    }
+
     /// Returns the number of rows or columns in a sheet.
     pub const fn count(self) -> usize {
         match self {
@@ -138,6 +146,12 @@ impl Dimension {
         let mut lines = Dimension { axis, ..Dimension::default() };
         lines.set_order(std::iter::empty());
         lines
+    }
+
+    /// Returns true if a user inserted the row or column at this position.
+    pub(crate) fn is_inserted(&self, position: usize) -> bool {
+        // Only the initial rows and columns have numbered ids. The others are named `<client>-<clock>`.
+        self.at(position).is_some_and(|key| self.id(key).contains('-'))
     }
 
     /// Returns the number of non-deleted rows or columns.

@@ -104,6 +104,11 @@ impl CellRange {
         if axis == Axis::Row { (self.first_row, self.last_row) } else { (self.first_col, self.last_col) }
     }
 
+    /// Returns the number of rows or columns.
+    pub(crate) fn len(self, axis: Axis) -> usize {
+        if axis == Axis::Row { self.rows() } else { self.cols() }
+    }
+
     /// Replaces the first and last positions of the range along an axis.
     pub(crate) fn with_span(self, axis: Axis, (first, last): (usize, usize)) -> CellRange {
         match axis {

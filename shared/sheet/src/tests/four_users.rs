@@ -425,6 +425,11 @@ fn run_steps(steps: Vec<Step>) {
                 let from = REPLICAS[person];
                 let here = &mut all[from];
                 let before = again.then(|| visible_state(&here.document));
+                // Otherwise, an action that changes nothing could still send updates.
+                let mut settled = SheetEdit::default();
+                if again {
+                    here.document.settle(&mut settled).unwrap();
+                }
                 let mut updates = here.act(person, sheet, &act);
                 if let Some(before) = before.filter(|_| !matches!(act, UserAction::Undo | UserAction::Redo)) {
                     let after = visible_state(&here.document);
@@ -438,7 +443,7 @@ fn run_steps(steps: Vec<Step>) {
                     }
                 }
                 for (_, other) in all.iter_mut().enumerate().filter(|(to, _)| *to != from) {
-                    other.underway.extend(updates.iter().cloned());
+                    other.underway.extend(settled.updates.iter().chain(&updates).cloned());
                 }
             }
             Step::Arrive(to, which) => {

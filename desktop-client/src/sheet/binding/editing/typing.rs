@@ -4,7 +4,8 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::{CellRef, CommandRejection, Index, Operation};
+use rustidocs_editor::user::SelectedCells;
+use rustidocs_editor::{CellRef, CommandRejection, Gesture, Index, Operation};
 use rustidocs_sheet::{CellKey, EditError, SheetId};
 
 use super::background::{NOT_DONE, OrderSnapshot};
@@ -34,7 +35,9 @@ impl Binding {
         // Clicking the active cell takes focus from the formula bar, whose text must not be lost.
         self.end_typing();
         let active = self.parts.grid.read(|model| model.selection.active);
+        let selected = self.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selection()));
         self.parts.grid.select(Selection::cell(active));
+        self.selected_before_typing.replace(selected.flatten());
 
         if typed.is_some() {
             self.offered.take();
@@ -75,6 +78,7 @@ impl Binding {
                     self.parts.grid.select(self.parts.grid.skip_hidden(moved, way, false));
                 }
             }
+            CellEditOutcome::CommitToSelection => self.commit_to_selection(home),
             CellEditOutcome::Commit(way) => {
                 if self.commit() {
                     self.return_to_edited_cell(home);
@@ -87,6 +91,33 @@ impl Binding {
         }
     }
 
+    /// Enters the editor's text in all the cells that were selected when the edit began.
+    fn commit_to_selection(self: &Rc<Self>, home: Option<(SheetId, CellKey)>) {
+        let selected = self.selected_before_typing.borrow().clone();
+        let selection = match selected {
+            Some(cells) => {
+                self.replica.borrow().workbook().sheet(&cells.sheet).and_then(|it| cells.positions(it))
+            }
+            // An edit in the formula bar leaves the selection as it is.
+            None => {
+                home.as_ref().filter(|(sheet, _)| *sheet == *self.shown.borrow()).map(|_| self.selection())
+            }
+        };
+        let Some(selection) = selection.filter(|selection| !selection.is_single() && self.editable.get())
+        else {
+            return self.handle_edit_outcome(CellEditOutcome::Commit(None));
+        };
+
+        self.update_references();
+        let text = self.parts.text.text().to_string();
+        self.end_edit();
+        self.return_to_edited_cell(home);
+        self.focus();
+        self.parts.grid.select(selection);
+        self.update_formula_bar();
+        self.run(Gesture::TypeInto { range: selection.into(), text });
+    }
+
     /// Ends the current edit, for example when the user clicks another cell.
     pub(crate) fn end_typing(self: &Rc<Self>) {
         if self.parts.editor.is_editing() && !self.commit() {
@@ -97,6 +128,7 @@ impl Binding {
 
     fn end_edit(self: &Rc<Self>) {
         self.formula_layout.take();
+        self.selected_before_typing.take();
         self.parts.editor.end();
         self.clear_last_reference();
         self.show_formula();

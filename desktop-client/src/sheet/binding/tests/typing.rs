@@ -35,6 +35,20 @@ fn typing_in_a_cell_produces_a_single_edit() {
 }
 
 #[test]
+fn ctrl_enter_fills_the_selection_and_keeps_it() {
+    run_on_display(|| {
+        let mut fixture = SheetFixture::new();
+        let selection = Selection { active: at("B1"), extent: at("B3") };
+        fixture.select(selection);
+        fixture.begin_edit("=A1+1");
+        fixture.end_edit(CellEditOutcome::CommitToSelection);
+        assert_eq!(fixture.sync_to_ben().0, 1);
+        assert_eq!(["B1", "B3"].map(|cell| fixture.remote_input(cell)), ["=A1+1", "=A3+1"]);
+        assert_eq!(fixture.binding.selection(), selection);
+    });
+}
+
+#[test]
 fn pressing_escape_restores_previous_cell_content() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();

@@ -107,9 +107,12 @@ impl SheetSession {
             | Operation::PaintFormat { .. }
             | Operation::Autofill { .. }
             | Operation::Replace { .. }
-            | Operation::Gesture(Gesture::Fill { .. } | Gesture::AutofillDown { .. }) => {
-                LONG_MESSAGE_BYTES_MAX
-            }
+            | Operation::Gesture(
+                Gesture::Fill { .. }
+                | Gesture::AutofillDown { .. }
+                | Gesture::TypeInto { .. }
+                | Gesture::AutoSum { .. },
+            ) => LONG_MESSAGE_BYTES_MAX,
             _ => COMMAND_BYTES_MAX,
         };
 

@@ -37,7 +37,7 @@ export class ConflictBar {
     fill(this.list, ...state.conflicts.map(conflict => this.row(conflict)))
   }
 
-  private row({ id, sheet, cell, deleted, moved, lost, current }: Conflict): HTMLElement {
+  private row({ id, sheet, cell, deleted, moved, lost, current, can_keep_both: canKeepBoth }: Conflict): HTMLElement {
     const address = cell === null ? sheet : sheetPrefix(sheet) + cell
     const isNotice = moved !== null && lost.value === ''
     const cause = isNotice ? moved : moved !== null ? 'torn' : deleted
@@ -57,16 +57,17 @@ export class ConflictBar {
         address,
       ),
       h('span', {}, sentence),
-      isNotice ? this.buttons([id], '', messages.dismiss) : this.buttons([id], messages.restore(shorten(lost.value)), keep),
+      isNotice
+        ? this.buttons([id], '', messages.dismiss)
+        : this.buttons([id], messages.restore(shorten(lost.value)), keep, canKeepBoth),
     )
   }
 
-  private buttons(ids: string[], restore: string, keep: string): HTMLElement | false {
+  private buttons(ids: string[], restore: string, keep: string, canKeepBoth = false): HTMLElement | false {
     const button = (label: string, side: ConflictSide): HTMLElement =>
       h('button', { type: 'button', onclick: () => this.on.resolve(ids, side) }, label)
-    return (
-      this.canWrite && h('div', { class: 'conflict-actions' }, restore !== '' && button(restore, 'lost'), button(keep, 'current'))
-    )
+    const choices = [restore !== '' && button(restore, 'lost'), button(keep, 'current')]
+    return this.canWrite && h('div', { class: 'conflict-actions' }, ...choices, canKeepBoth && button(messages.keepBoth, 'both'))
   }
 }
 

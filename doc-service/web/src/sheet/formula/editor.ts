@@ -5,7 +5,7 @@ import { h } from '../../ui/dom'
 import type { Selection } from '../model'
 import { cellName, parseCellName, rangeName, sheetPrefix } from '../names'
 import type { RebasedDraft } from '../protocol'
-import type { Cell, CellPosition, SheetRequest } from '../sync/requests'
+import type { Cell, CellPosition, Range, SheetRequest } from '../sync/requests'
 import { expectsOperand } from './caret'
 import { FormulaHelp } from './help'
 import { cycleAbsolute } from './references'
@@ -15,6 +15,8 @@ export interface Target {
   sheet: string
   cell: Cell
   at: CellPosition
+  /** The selected cells, if there are several. */
+  range?: Range | undefined
   /** The layout that the cell references in the text refer to. */
   layout: number | undefined
   /** A token identifying the values that were displayed before the editor opened over the cell. */
@@ -26,6 +28,8 @@ export type Step = 'up' | 'down' | 'left' | 'right' | null
 
 interface Handlers {
   enter: (target: Target, text: string) => void
+  /** Like `enter`, but for all the cells in the range. */
+  enterInto: (target: Target, range: Range, text: string) => void
   /** Called with the key that ended the edit. */
   onEnd: (target: Target, step: Step, key: string) => void
   /** Called for a key that may select the cells to reference. Returns false if it is no navigation key. */
@@ -167,6 +171,16 @@ export class Editor {
     this.on.onEnd(target, step, key)
   }
 
+  /** Commits the input to all selected cells, which stay selected. */
+  private enterIntoSelection(): void {
+    const { target } = this
+    if (target?.range === undefined) return this.enter()
+    const text = this.bar.value
+    this.stop()
+    this.on.enterInto(target, target.range, text)
+    this.on.onEnd(target, null, '')
+  }
+
   cancel(): void {
     this.stop()
     if (this.target !== null) this.on.onEnd(this.target, null, '')
@@ -297,6 +311,7 @@ export class Editor {
     if (this.help.onKeyDown(event)) this.caretSeen = this.caret
     else if (event.key === 'Escape') this.cancel()
     else if (event.key === 'Enter' && event.altKey) this.insertLine()
+    else if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) this.enterIntoSelection()
     else if (event.key === 'F2') this.mode = this.mode === 'replace' ? 'change' : 'replace'
     else if (event.key === 'F4') this.cycleAbsolute()
     else if (canPoint && this.on.pointWith(event)) this.caretSeen = this.caret

@@ -9,7 +9,7 @@ import { hasIds, type Model, type Selection } from '../model'
 import { cellName } from '../names'
 import type { SheetConnection } from '../sync/connection'
 import type { PendingRequests } from '../sync/pending-requests'
-import type { Command, SheetRequest, Update } from '../sync/requests'
+import type { Command, Range, SheetRequest, Update } from '../sync/requests'
 import type { Editor, Target } from './editor'
 import type { References } from './references'
 
@@ -61,8 +61,10 @@ export class CellInput {
   }
 
   private activeTarget(): Target {
-    const { view, activeCell, selection, layout } = this.page.model
-    return { sheet: view.sheet, cell: activeCell, at: selection.active, layout, seen: this.page.seen() }
+    const { model } = this.page
+    const { view, activeCell, selection, layout } = model
+    const range = String(selection.active) === String(selection.extent) ? undefined : model.range()
+    return { sheet: view.sheet, cell: activeCell, at: selection.active, range, layout, seen: this.page.seen() }
   }
 
   /**
@@ -96,6 +98,14 @@ export class CellInput {
     if (!this.page.dispatch(command)) return
     this.entered.set(this.page.connection().last, { target, text })
     this.showInput(command)
+  }
+
+  /** Sends input for all the cells in a range. While offline, only the active cell gets it. */
+  enterInto(target: Target, range: Range, text: string): void {
+    const { sheet, layout, seen } = target
+    const isSent = this.page.dispatch({ do: 'type_into', sheet, range, text, layout_id: layout, seen })
+    if (isSent) this.entered.set(this.page.connection().last, { target, text })
+    else this.enter(target, text)
   }
 
   /** Replaces the active cell's content without opening the editor. */

@@ -1,7 +1,7 @@
 // The actions behind the toolbar, the cell menu and their shortcuts.
 
 import { messages } from '../../messages'
-import { type Actions, menuItems } from '../../ui/controls'
+import { type Actions, menuItems, withShortcut } from '../../ui/controls'
 import { type MenuItem, openMenu } from '../../ui/menu'
 import { runInOrder } from '../../ui/type-ahead'
 import type { Charts } from '../data/charts'
@@ -34,6 +34,9 @@ interface Page {
   inGrid: (run: () => void) => void
   onPainterChange: (isOn: boolean) => void
 }
+
+/** The browser turns the clipboard shortcuts into events, and the comments pane has its own shortcut. */
+const HANDLED_ELSEWHERE = new Set(['cut', 'copy', 'paste', 'pasteValues', 'comment'])
 
 /** The cells whose formatting the format painter copies. */
 interface PainterSource {
@@ -93,7 +96,7 @@ export class SheetActions {
   }
 
   /** Fills the selection from its first row or column. */
-  fill(axis: Axis): void {
+  private fill(axis: Axis): void {
     const { model } = this.page
     this.page.dispatch({ do: 'fill', sheet: model.view.sheet, range: model.range(), axis })
   }
@@ -133,6 +136,7 @@ export class SheetActions {
       ...this.page.copying.actions(),
       painter: () => this.setPainter(this.painter === null ? { from_sheet: model.view.sheet, from: model.range() } : null),
       clear: () => this.clear(),
+      autoSum: () => this.page.dispatch({ do: 'auto_sum', sheet: model.view.sheet, range: model.range() }),
       fillDown: () => this.fill('rows'),
       fillRight: () => this.fill('cols'),
       openLink: () => this.link !== undefined && this.follow(this.link),
@@ -143,6 +147,19 @@ export class SheetActions {
       table: () => this.page.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
       freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, cell: model.range()[0] }),
     }
+  }
+
+  /** Runs the action whose shortcut in `controls.tsv` is this key press. Returns false if there is none. */
+  runShortcut(event: KeyboardEvent): boolean {
+    const { model } = this.page
+    const isWhole = (axis: Axis, other: Axis): boolean => model.isWhole(axis) && !model.isWhole(other)
+    const conditions: Record<string, boolean> = { rows: isWhole('rows', 'cols'), cols: isWhole('cols', 'rows') }
+    const control = ['sheetToolbar', 'cellMenu']
+      .flatMap(name => withShortcut(name, event))
+      .find(({ id, needs }) => !HANDLED_ELSEWHERE.has(id) && needs.every(need => conditions[need] ?? true))
+    const action = control && this.handlers()[control.id]
+    action?.()
+    return action !== undefined
   }
 
   /** The active cell's link. */
