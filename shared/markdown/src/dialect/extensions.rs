@@ -49,9 +49,6 @@ impl<'a> Translator<'a> {
             Event::Text(text) if *text == *parsed => return self.text(range, masked),
             Event::Html(_) => return self.text(range, masked),
             Event::InlineHtml(_) => return self.markup(range),
-            Event::Code(code) if written != parsed && written == parsed.replace(TIMES, "*") => {
-                Event::Code(code.replace(TIMES, "*").into())
-            }
             Event::Code(_) if written != parsed => Event::Code(written.trim_matches('`').into()),
             Event::InlineMath(_) if written.contains("%%") => return self.text(range, masked),
             Event::InlineMath(_) if written != parsed => Event::InlineMath(inside(1)),
@@ -67,7 +64,8 @@ impl<'a> Translator<'a> {
                     && !written.starts_with('#');
                 let mut tag = if is_disguised { Tag::Paragraph } else { tag.into_static() };
                 if let Tag::Link { dest_url, title, .. } | Tag::Image { dest_url, title, .. } = &mut tag {
-                    for text in [dest_url, title].into_iter().filter(|text| text.contains(TIMES)) {
+                    let is_masked = |text: &str| text.contains(TIMES) && !self.source.contains(text);
+                    for text in [dest_url, title].into_iter().filter(|text| is_masked(text)) {
                         *text = text.replace(TIMES, "*").into();
                     }
                 }

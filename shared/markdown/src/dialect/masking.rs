@@ -22,7 +22,7 @@ pub(super) const COMMENTS: [(&str, &str); 4] =
     [("%%", "%%"), ("<!--", "-->"), ("<style>", "</style>"), ("<style ", "</style>")];
 
 /// Stands for an asterisk between two digits, which is a multiplication sign and not emphasis.
-pub(super) const TIMES: &str = "\u{1a}";
+pub(super) const TIMES: &str = "^";
 
 /// A document as pulldown-cmark gets to see it.
 pub(super) struct Masked<'a> {

@@ -90,6 +90,7 @@ fn dialect_handles_line_breaks_urls_and_tildes() {
 fn asterisk_between_digits_is_a_multiplication_sign() {
     assert_eq!(render_structure("2*3*4 m"), "2*3*4 m");
     assert_eq!(render_structure("*is 2*3*"), render_structure("_is 2\\*3_"));
+    assert_eq!(render_structure("[a](https://a.org/2^3)"), "<a https://a.org/2^3>a</>");
     assert_eq!(render_structure("[a](https://a.org/2*3)"), "<a https://a.org/2*3>a</>");
 }
 
