@@ -104,7 +104,8 @@ mod tests {
                 let entry = gtk::Entry::new();
                 let field = entry.delegate().and_downcast::<gtk::Text>().unwrap();
                 let entered: Rc<RefCell<Vec<String>>> = Rc::default();
-                let (texts, source) = (Rc::clone(&entered), field.clone());
+                let texts = Rc::clone(&entered);
+                let source = field.clone();
                 let on_key = move |_, _| {
                     texts.borrow_mut().push(source.text().into());
                     true

@@ -19,7 +19,7 @@ const LIST_TAG: &str = "total.";
 /// A list that has gained records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ListGrowth {
-    /// Whether each record is a row or a column.
+    /// The axis along which the list grows: `Axis::Row` if each record is a row.
     pub(super) axis: Axis,
     /// The records that the list had before, without its header and totals.
     pub(super) records: CellRange,
