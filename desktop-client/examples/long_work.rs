@@ -123,7 +123,8 @@ async fn measure(app: &adw::Application, rows: usize) {
     page.emit(PageInput::Focus);
     window.set_content(Some(page.widget()));
     let grid = find(page.widget().upcast_ref(), "RustiDocsGrid").expect("the grid");
-    while !grid.tooltip_text().is_some_and(|message| message.contains("first")) {
+    let sheet = grid.downcast_ref::<desktop_client::sheet::grid::Grid>().expect("the grid");
+    while !sheet.read(|model| model.spoken.contains("first")) {
         glib::timeout_future(Duration::from_millis(1)).await;
     }
     let took = began.elapsed();

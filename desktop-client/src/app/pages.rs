@@ -251,9 +251,10 @@ impl Page {
     }
 
     pub(super) fn emit(&self, input: PageInput) {
+        // Unlike the controller's `emit`, this does not panic while the application shuts its pages down.
         match self {
-            Page::Text(page) => page.emit(input),
-            Page::Sheet(page) => page.emit(input),
+            Page::Text(page) => page.sender().emit(input),
+            Page::Sheet(page) => page.sender().emit(input),
         }
     }
 }

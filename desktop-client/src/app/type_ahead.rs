@@ -1,6 +1,6 @@
-//! Buffers keystrokes that the page cannot handle yet, because its document has not loaded or a button has
-//! focus. They are replayed through GTK once the page is ready, so they behave as usual, even with dead keys
-//! and input methods.
+//! Buffers keystrokes that the page cannot handle yet, because its document has not loaded, a command is
+//! still running, or a button has focus. They are replayed through GTK once the page is ready, so they behave
+//! as usual, even with dead keys and input methods.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -17,7 +17,7 @@ use crate::ui::keys::is_text_input;
 #[derive(Default)]
 pub(super) struct TypeAhead {
     keys: RefCell<VecDeque<gdk::Event>>,
-    /// True while a document is loading.
+    /// True while a document is loading, or a command is running.
     is_waiting: Cell<bool>,
     /// The most recently replayed key. `None` when not replaying.
     replayed: RefCell<Option<gdk::Event>>,

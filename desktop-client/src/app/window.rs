@@ -120,6 +120,8 @@ impl MainWindow {
         });
         let lost = sender.input_sender().clone();
         let keys = TypeAhead::attach(root, &stack, move || lost.emit(AppMsg::LostKey));
+        let held = Rc::clone(&keys);
+        add_action(root, "hold-keys", move || held.start_buffering());
         let root = root.clone();
         let window = MainWindow {
             root,

@@ -8,6 +8,8 @@ use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::prelude::*;
 
 use super::selection::Direction;
+use crate::i18n::tr;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::keys;
 
 /// Result of an edit.
@@ -46,12 +48,11 @@ pub struct CellEditor {
 impl CellEditor {
     /// Creates an editor that shares its text with `bar`, the formula bar's entry widget.
     pub fn new(text: &gtk::EntryBuffer, bar: &gtk::Entry) -> CellEditor {
-        let entry = gtk::Entry::builder()
-            .buffer(text)
-            .has_frame(false)
-            .hexpand(true)
-            .valign(gtk::Align::Center)
-            .build();
+        let entry: gtk::Entry = with_accessible_name(tr("Edit cell"));
+        entry.set_buffer(text);
+        entry.set_has_frame(false);
+        entry.set_hexpand(true);
+        entry.set_valign(gtk::Align::Center);
         let root = gtk::Box::builder().visible(false).css_classes(["cell-editor"]).build();
         root.append(&entry);
         let editor = CellEditor { root, entry, mode: Rc::new(Cell::new(Mode::Idle)) };

@@ -8,7 +8,7 @@
 //! - [`formula_bar`], [`cell_editor`]: display and edit a cell's content. [`function_help`]: name and
 //!   argument hints. `colors`: highlight colors for formula references.
 //! - [`tools`]: the toolbar. `strokes`: cell borders.
-//! - [`replace_bar`]: replaces search matches. `conflict_bar`: lists conflicting edits.
+//! - [`replace_bar`]: replaces search matches. `conflicts`: describes conflicting edits.
 //! - `sort_dialog`, `duplicates_dialog`, `filter_popover`: table options. [`filter_bar`]: the filter status.
 //! - [`chart_view`]: the chart widget that overlays the grid. [`chart_dialog`]: the chart editing dialog.
 //! - [`tabs`]: the sheet tabs. [`busy_indicator`]: the busy indicator.
@@ -20,7 +20,7 @@ pub mod cell_editor;
 pub mod chart_dialog;
 pub mod chart_view;
 mod colors;
-mod conflict_bar;
+mod conflicts;
 mod duplicates_dialog;
 pub mod filter_bar;
 mod filter_popover;

@@ -166,7 +166,9 @@ impl Component for SheetPage {
             }
             SheetEvent::Wait => self.notice.update(self.binding.is_busy()),
             SheetEvent::Binding(BindingEvent::Busy(true)) => schedule_busy_indicator(&sender),
-            SheetEvent::Binding(BindingEvent::Busy(false)) => self.report_ready(&sender),
+            SheetEvent::Binding(BindingEvent::Busy(false) | BindingEvent::KeysReleased) => {
+                self.report_ready(&sender)
+            }
             SheetEvent::Binding(BindingEvent::Changed) => {
                 self.report_undo_state(&sender);
                 self.schedule_summary(&sender);
@@ -216,7 +218,9 @@ impl SheetPage {
             if !self.binding.is_busy() {
                 self.notice.mark_loaded();
             }
-            let _ = sender.output(PageOutput::TakesKeys);
+            if !self.binding.holds_keys() {
+                let _ = sender.output(PageOutput::TakesKeys);
+            }
         }
     }
 

@@ -9,11 +9,13 @@ use std::rc::Rc;
 use gtk::gdk;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::comments::{CommentAnchor, CommentLocation, Locator, Thread};
+use rustidocs_document::text::Anchor;
+use rustidocs_editor::comments::{CommentAnchor, CommentLocation, CutText, Locator, Thread};
 
 use super::TextPage;
 use super::input::BufferBinding;
 use crate::ui::comments::CommentTarget;
+use crate::ui::weak;
 
 /// Highlight colors for comments and suggestions. They work in both light and dark themes.
 const COLORS: [gdk::RGBA; 2] =
@@ -31,6 +33,10 @@ struct CommentHighlights {
     tags: [gtk::TextTag; 2],
     /// The start and end marks of each thread whose anchor was found, keyed by thread id.
     marks: RefCell<BTreeMap<String, [gtk::TextMark; 2]>>,
+    /// The stored anchors of the same threads.
+    anchors: RefCell<BTreeMap<String, [Anchor; 2]>>,
+    /// The commented text that the user has deleted last, until it is pasted.
+    cut: RefCell<Option<CutText>>,
 }
 
 impl TextPage {
@@ -39,11 +45,47 @@ impl TextPage {
         let tags = COLORS.map(|color| gtk::TextTag::builder().background_rgba(&color).build());
         tags.iter().for_each(|tag| _ = self.buffer.tag_table().add(tag));
         let (view, input) = (self.view.clone().upcast(), Rc::clone(&self.input));
-        Rc::new(CommentHighlights { view, input, tags, marks: RefCell::default() })
+        let (marks, anchors, cut) = Default::default();
+        let highlights = Rc::new(CommentHighlights { view, input, tags, marks, anchors, cut });
+
+        // The replica has already changed when these handlers run, but the buffer has not.
+        let remember =
+            weak::handler(&highlights, |highlights, (start, end)| highlights.remember_cut(start, end));
+        self.buffer.connect_delete_range(move |_, start, end| remember((*start, *end)));
+        let follow = weak::handler(&highlights, |highlights, (at, text): (i32, String)| {
+            highlights.follow_paste(at as usize, &text);
+        });
+        self.buffer.connect_insert_text(move |_, at, text| follow((at.offset(), text.to_owned())));
+        highlights
     }
 }
 
 impl CommentHighlights {
+    fn remember_cut(&self, start: gtk::TextIter, end: gtk::TextIter) {
+        if self.input.is_applying() {
+            return;
+        }
+        let deleted = start.offset() as usize..end.offset() as usize;
+        let anchors = self.anchors.borrow();
+        let comments = anchors.iter().filter_map(|(id, anchors)| Some((anchors.clone(), self.range(id)?)));
+        if let Some(cut) = CutText::new(deleted, &start.slice(&end), comments) {
+            self.cut.replace(Some(cut));
+        }
+    }
+
+    fn follow_paste(&self, at: usize, text: &str) {
+        let cut = self.cut.borrow();
+        let Some(moved) = cut.as_ref().and_then(|cut| cut.pasted(at, text)) else { return };
+        drop(cut);
+        if self.input.is_applying() {
+            return;
+        }
+        self.cut.take();
+        for ([start, end], range) in moved {
+            self.input.annotate(|document| document.move_anchors([&start, &end], range));
+        }
+    }
+
     fn range(&self, id: &str) -> Option<Range<usize>> {
         let (buffer, marks) = (self.view.buffer(), self.marks.borrow());
         let [start, end] = marks.get(id)?.each_ref().map(|mark| buffer.iter_at_mark(mark).offset() as usize);
@@ -84,6 +126,13 @@ impl CommentTarget for CommentHighlights {
         let ranges = || threads.iter().zip(&found).filter_map(|(thread, it)| Some((thread, &it.as_ref()?.0)));
         let stands = ranges().count() == self.marks.borrow().len()
             && ranges().all(|(thread, range)| self.range(&thread.id).as_ref() == Some(range));
+        let anchors = ranges().filter_map(|(thread, _)| match &thread.anchor {
+            CommentAnchor::Text(anchor) => {
+                Some((thread.id.clone(), [anchor.start.clone(), anchor.end.clone()]))
+            }
+            CommentAnchor::Cell(_) => None,
+        });
+        self.anchors.replace(anchors.collect());
         if !stands {
             self.marks.take().values().flatten().for_each(|mark| buffer.delete_mark(mark));
             self.tags.iter().for_each(|tag| buffer.remove_tag(tag, &buffer.start_iter(), &buffer.end_iter()));

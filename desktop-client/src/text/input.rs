@@ -114,9 +114,18 @@ impl BufferBinding {
         self.too_long.take()
     }
 
-    /// Returns true if a merge seems to have duplicated a table row or column, and resets the flag.
-    pub(super) fn take_duplicate_flag(&self) -> bool {
-        self.replica.borrow_mut().take_duplicate_flag()
+    /// Makes and publishes an edit that leaves the text unchanged. See [`TextReplica::annotate`].
+    pub(super) fn annotate(
+        &self,
+        edit: impl FnOnce(&mut TextDocument) -> Result<Option<Vec<u8>>, EnginePanic>,
+    ) {
+        let update = self.replica.borrow_mut().annotate(edit).transpose();
+        update.into_iter().for_each(|update| self.submit(update.map(Some)));
+    }
+
+    /// Returns true while the buffer is being changed by something other than the user's input.
+    pub(super) fn is_applying(&self) -> bool {
+        self.applying.get()
     }
 
     /// Records that an input method started or stopped composing.

@@ -12,6 +12,7 @@
 //! - [`tables`]: the table menu, and caret movement in rendered tables.
 //! - [`preferences`]: the source view and zoom preferences.
 //! - [`find`]: find and replace. [`spelling`]: spell checking.
+//! - [`conflicts`]: marks and lists the places that concurrent edits have garbled.
 //! - [`comments`]: highlights commented text. [`links`]: links to documents and attachments.
 //! - [`clipboard`]: copies and pastes HTML. [`print`]: prints the document.
 //! - [`statistics`]: counts for the status bar.
@@ -40,6 +41,7 @@ use crate::ui::weak;
 mod carets;
 mod clipboard;
 mod comments;
+mod conflicts;
 mod decorations;
 mod drawing;
 mod editing;
@@ -63,6 +65,7 @@ mod typed_format;
 mod view;
 pub(crate) mod viewer;
 
+use conflicts::Conflicts;
 use input::BufferBinding;
 use spelling::SpellChecker;
 use tools::Tools;
@@ -98,6 +101,7 @@ pub struct TextPage {
     view: DocumentView,
     tools: Rc<Tools>,
     spelling: Rc<SpellChecker>,
+    conflicts: Rc<Conflicts>,
     find: FindBar,
     banner: Banner,
     /// True if the window allows editing.
@@ -115,7 +119,7 @@ pub struct TextPage {
 pub enum TextEvent {
     /// The user edited the text or moved the caret.
     Changed,
-    /// Signals that the word and line counts should be updated.
+    /// Signals that the conflicts and the word and line counts should be updated.
     Count,
     /// The word and line counts, formatted for display.
     Counted(String),
@@ -174,6 +178,7 @@ impl Component for TextPage {
         let model = TextPage {
             tools: Tools::bind(&view, &input),
             spelling: SpellChecker::bind(&view, &input),
+            conflicts: Conflicts::new(&view, &input),
             input,
             buffer,
             view,
@@ -193,6 +198,7 @@ impl Component for TextPage {
         root.append(&find.bar);
         root.append(replace.widget());
         root.append(&scroller);
+        root.append(model.conflicts.widget());
         root.append(&model.banner.revealer);
         links::bind_completion(&model.tools.editing, &root);
         ComponentParts { model, widgets: () }
@@ -245,11 +251,6 @@ impl Component for TextPage {
         }
 
         self.report_undo_state(&sender);
-        if self.input.take_duplicate_flag() {
-            let message =
-                tr("Simultaneous edits may have duplicated a table row or column. Check the table.");
-            let _ = sender.output(PageOutput::Notice(message.into()));
-        }
         if self.input.has_failed() {
             let message = tr("This document has content that this version of RustiDocs can’t display.");
             let _ = sender.output(PageOutput::Failed(message.into()));
@@ -272,6 +273,7 @@ impl Component for TextPage {
                 self.schedule_count(&sender);
             }
             TextEvent::Count => {
+                self.conflicts.refresh();
                 let text = self.input.text();
                 let is_markdown = self.tools.is_markdown();
                 sender.spawn_oneshot_command(move || {
@@ -336,6 +338,7 @@ impl TextPage {
     fn update_editable(&self) {
         let read_only = self.input.is_read_only();
         self.tools.set_editable(self.editable && !read_only);
+        self.conflicts.set_editable(self.editable && !read_only);
         self.banner.set_message(read_only.then_some(tr(READ_ONLY)));
     }
 

@@ -212,6 +212,11 @@ impl Tags {
         }
     }
 
+    /// Returns true if all of these characters are currently hidden.
+    pub(super) fn hides(&self, chars: Range<i32>) -> bool {
+        self.tags.borrow().get(&TagStyle::Hidden).is_some_and(|tag| self.ranges(tag, &chars) == [chars])
+    }
+
     fn create_tag(&self, look: TagStyle) {
         self.tags.borrow_mut().entry(look).or_insert_with(|| {
             let tag = look.tag(&self.style);

@@ -10,13 +10,28 @@ use relm4::gtk;
 /// Creates a widget of this type with the accessible name `name`.
 pub fn with_accessible_name<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(name: &str) -> T {
     T::static_type(); // registers types of ours
-    let description = format!(
-        "<interface><object class=\"{}\" id=\"it\"><accessibility><property name=\"label\">{}</property>\
-         </accessibility></object></interface>",
-        T::static_type().name(),
-        glib::markup_escape_text(name),
-    );
-    gtk::Builder::from_string(&description).object("it").unwrap_or_default()
+    let class = T::static_type().name();
+    let definition =
+        format!("<interface><object class='{class}' id='it'>{}</object></interface>", label(name));
+    gtk::Builder::from_string(&definition).object("it").unwrap_or_default()
+}
+
+/// Changes the accessible name of a widget. GTK only tells screen readers about it with the next change to
+/// another accessible property.
+pub fn set_accessible_name(widget: &impl IsA<glib::Object>, name: &str) {
+    let class = widget.as_ref().type_();
+    // Unlike an object definition, a template applies to an existing widget.
+    let template =
+        format!("<interface><template class='{}'>{}</template></interface>", class.name(), label(name));
+    if let Err(error) = gtk::Builder::new().extend_with_template(widget, class, &template) {
+        tracing::warn!(%error, "failed to set an accessible name");
+    }
+}
+
+fn label(name: &str) -> String {
+    // XML cannot contain most control characters.
+    let name = glib::markup_escape_text(&name.replace(char::is_control, " "));
+    format!("<accessibility><property name='label'>{name}</property></accessibility>")
 }
 
 /// Creates a button of any type that uses its accessible name as its tooltip. Clicking it does not move

@@ -7,7 +7,7 @@
 //! - [`status_bar`], [`banner`]: connection and save status.
 //! - [`other_roots`]: the banner shown when a document contains data other than text or sheets.
 //! - [`empty`]: placeholders shown when no document is open.
-//! - [`comments`]: the comments panel.
+//! - [`comments`]: the comments panel. `conflict_bar`: the list of conflicting edits.
 //! - [`find_bar`]: a page's find bar. `suggestions`: completions for mentions and links.
 //! - [`dialogs`]: prompts, the About dialog and the keyboard shortcuts window.
 //! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
@@ -33,6 +33,7 @@ pub mod choices;
 pub mod cluster;
 pub mod collaborators;
 pub mod comments;
+pub(crate) mod conflict_bar;
 pub mod contrast;
 pub(crate) mod controls;
 pub mod dialogs;

@@ -45,6 +45,11 @@ impl ScreenReader {
         self.request(&[&["look"], measured].concat())
     }
 
+    /// Returns a label for each new accessible name that has been announced since the first call.
+    pub(crate) fn announcements(&mut self) -> Option<AccessibilityTree> {
+        self.request(&["announcements"])
+    }
+
     /// Queries nonexistent windows. This simulates a window closing just after a screen reader has fetched
     /// the window count.
     pub(crate) fn query_closed_windows(&mut self) {
@@ -91,7 +96,9 @@ impl AccessibilityTree {
 
     /// The sheet's description: the active cell and its value, the selection, and collaborators' positions.
     pub(crate) fn sheet(&self) -> Option<String> {
-        self.things.iter().find(|thing| thing.name == "Sheet").map(|thing| thing.description.clone())
+        let grid = self.things.iter().find(|thing| thing.role == "table")?;
+        let parts = grid.name.split("; ").chain([&*grid.description]);
+        Some(Vec::from_iter(parts.filter(|it| !it.is_empty() && !it.starts_with("formula "))).join("; "))
     }
 
     /// Returns true if this sheet has a tab.
@@ -104,9 +111,9 @@ impl AccessibilityTree {
         self.tab(name).is_some_and(|tab| tab.pressed)
     }
 
-    /// Bounds of the named widget within its window, in pixels: left, top, width, height.
+    /// Bounds of the widget with this name or role, in pixels of its window: left, top, width, height.
     pub(crate) fn area(&self, name: &str) -> Option<[i32; 4]> {
-        self.things.iter().find(|thing| thing.name == name)?.area
+        self.things.iter().find(|thing| thing.name == name || thing.role == name)?.area
     }
 
     /// Returns true if a widget shows this text.

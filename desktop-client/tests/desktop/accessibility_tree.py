@@ -18,7 +18,7 @@ ROOT = "/org/a11y/atspi/accessible/root"
 ACCESSIBLE = "org.a11y.atspi.Accessible"
 TEXT = "org.a11y.atspi.Text"
 # From AtspiRole, AtspiStateType and AtspiCoordType.
-ROLES = {29: "label", 32: "list item", 43: "push button", 48: "scroll bar", 61: "text", 79: "entry"}
+ROLES = {29: "label", 32: "list item", 43: "push button", 48: "scroll bar", 55: "table", 61: "text", 79: "entry"}
 PRESSED = 1 << 20
 IN_WINDOW = 1
 
@@ -38,9 +38,26 @@ class Reader:
         self.bus = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
         self.pid, self.name = pid, None
         self.unpacked, self.children, self.expiry = {}, {}, 0
+        self.announced = None
+
+    def announcements(self):
+        """Returns the new accessible names that have been announced since the first call."""
+        def add(_bus, _sender, _path, _interface, _signal, arguments):
+            self.announced.append({"role": "label", "name": "", "description": "", "text": arguments[3], "pressed": False})
+
+        if self.announced is None:
+            self.announced = []
+            event = ("org.a11y.atspi.Event.Object", "PropertyChange", None, "accessible-name")
+            self.bus.signal_subscribe(self.name, *event, Gio.DBusSignalFlags.NONE, add)
+        # The bus handles a connection's messages in order, so the subscription is in effect after this call.
+        self.find_application()
+        while GLib.MainContext.default().iteration(False):
+            pass
+        return self.announced
 
     def look(self, *measured):
-        """Returns all widgets, with the areas of the named ones, or None if they cannot be read right now."""
+        """Returns all widgets, with the areas of those whose name or role is given, or None if they
+        cannot be read right now."""
         if time.monotonic() > self.expiry:
             self.children, self.expiry = {}, time.monotonic() + CHILDREN_AGE_SECONDS_MAX
         try:
@@ -111,7 +128,7 @@ class Reader:
         if role in ("text", "entry") and TEXT in item.interfaces:
             count = self.call(path, "org.freedesktop.DBus.Properties", "Get", "(ss)", TEXT, "CharacterCount")[0]
             text = self.call(path, TEXT, "GetText", "(ii)", 0, count)[0] if count else ""
-        if item.name in measured and "org.a11y.atspi.Component" in item.interfaces:
+        if (item.name in measured or role in measured) and "org.a11y.atspi.Component" in item.interfaces:
             area = self.call(path, "org.a11y.atspi.Component", "GetExtents", "(u)", IN_WINDOW)[0]
         return {
             "role": role,

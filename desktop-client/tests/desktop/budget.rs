@@ -51,20 +51,20 @@ fn collaboratively_edited_budget_has_correct_totals() {
     ben.type_text("=SUM(");
     ben.click("Sheet1");
     ben.wait_for("Ana's sheet is active", |screen| screen.is_active_tab("Sheet1"));
-    ben.drag("Sheet", cell_center(3, 1), cell_center(3, 5));
+    ben.drag("table", cell_center(3, 1), cell_center(3, 5));
     ben.type_text(")");
     ben.press(&["Return"]);
     ben.type_text("=");
-    ben.drag("Sheet", cell_center(2, 1), cell_center(2, 1));
+    ben.drag("table", cell_center(2, 1), cell_center(2, 1));
     ben.type_text("-");
-    ben.drag("Sheet", cell_center(2, 2), cell_center(2, 2));
+    ben.drag("table", cell_center(2, 2), cell_center(2, 2));
     ben.press(&["Return"]);
     ben.type_text("=");
     ben.click("Sheet1");
     ben.wait_for("Ana's sheet is active", |screen| screen.is_active_tab("Sheet1"));
-    ben.drag("Sheet", cell_center(1, 5), cell_center(1, 5));
+    ben.drag("table", cell_center(1, 5), cell_center(1, 5));
     ben.type_text("-");
-    ben.drag("Sheet", cell_center(1, 1), cell_center(1, 1));
+    ben.drag("table", cell_center(1, 1), cell_center(1, 1));
     ben.press(&["Return"]);
     ben.wait_for("Ben's sheet is active", |screen| screen.is_active_tab("Sheet2"));
 

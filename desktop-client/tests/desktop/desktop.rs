@@ -268,6 +268,14 @@ impl AppWindow {
         self.wait_for(words, |screen| screen.has_text(words));
     }
 
+    /// Presses a key, and waits until the app tells screen readers to speak this text.
+    #[track_caller]
+    pub(crate) fn press_and_hear(&self, key: &str, words: &str) {
+        self.reader.lock().announcements();
+        self.press(&[key]);
+        wait::until_some(words, || self.reader.lock().announcements().filter(|heard| heard.has_text(words)));
+    }
+
     /// Suspends the app while `work` runs, to simulate closing a laptop lid.
     pub(crate) fn while_suspended(&self, work: impl FnOnce()) {
         self.process.pause();

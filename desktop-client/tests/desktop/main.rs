@@ -27,6 +27,7 @@ mod desktop;
 mod documents;
 mod failover;
 mod hosting;
+mod intent;
 mod invoice;
 mod other_editors;
 mod parity;

@@ -428,7 +428,7 @@ const requests = {
     await ana.getByText('You’re offline').first().waitFor()
     for (const page of [ana, ben]) await page.getByRole('tab', { name: 'Sheet2' }).waitFor()
     await goTo(ana, 'A1')
-    await ana.keyboard.press('Delete')
+    await ana.keyboard.press('Control+b')
     await ana.getByText('This action isn’t available offline.').waitFor()
     await goTo(ana, 'C1')
     await ana.keyboard.type('offline\n')

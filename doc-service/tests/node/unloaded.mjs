@@ -24,7 +24,10 @@ let connection
 await ana.routeWebSocket(/./, socket => {
   if (isOffline) return socket.close()
   connection = socket
-  socket.connectToServer().onMessage(message => {
+  const server = socket.connectToServer()
+  // As in a workbook that is too large to download.
+  socket.onMessage(message => String(message).includes('"download"') || server.send(message))
+  server.onMessage(message => {
     // Heartbeats always pass, so that the connection does not time out on a slow machine.
     const isHeartbeat = message.length === 1
     if (held === null || isHeartbeat) socket.send(message)
@@ -88,14 +91,14 @@ await serve({
       await shows(ana, 'A1', '101')
       await reconnect()
       held = []
-      await goTo(ana, 'A150')
+      await goTo(ana, 'A100')
       await start()
       await ana.keyboard.type('a guess')
       await disconnect()
       await notice.getByText('You typed: a guess').waitFor()
-      await isUnloaded('A150')
+      await isUnloaded('A100')
       assert.equal(await bar.isEditable(), false)
-      await cell(ana, 'A150').click()
+      await cell(ana, 'A100').click()
     }
   },
 
@@ -110,7 +113,7 @@ await serve({
     await screenshots(ana, 'unloaded')
 
     await withClipboard(() => navigator.clipboard.writeText('pasted\n'.repeat(150)))
-    for (const name of ['A150', 'Z3']) {
+    for (const name of ['A100', 'Z3']) {
       await goTo(ana, name)
       await isUnloaded(name)
       await isRejected(LOCKED, () => ana.keyboard.type('x'))

@@ -138,6 +138,41 @@ fn keystrokes_are_applied_correctly_when_the_service_stalls() {
 }
 
 #[test]
+fn spreadsheet_can_be_read_cleared_pasted_into_and_undone_offline_in_the_browser() {
+    let stage = single_node();
+    let send = |method: &str, path: &str, body: Option<Value>| {
+        let response = request(&stage.service, method, &format!("/documents{path}"), body);
+        assert!(response.status < 300, "{method} {path}: {}", response.body);
+        response.body
+    };
+    let run = |commands: Value| send("POST", "/prices/commands", Some(json!({ "commands": commands })));
+    let items = Vec::from_iter((1..=200).map(|row| json!([format!("item {row}"), 1])));
+    send("POST", "", Some(json!({ "kind": "sheet", "id": "prices" })));
+    run(json!([
+        { "do": "set_values", "range": "A1", "values": items },
+        { "do": "type", "cell": "D1", "text": "=SUM(B1:B200)" },
+        { "do": "add_sheet" },
+        { "do": "type", "sheet": "Sheet2", "cell": "A1", "text": "=Sheet1!D1" },
+    ]));
+
+    let mut ben = Yjs::run(&["intent.mjs", &stage.address()]);
+    ben.call("open", json!({ "document": "prices" }));
+    ben.call("editSheetOffline", json!({}));
+    // A new row between the cleared cells survives, and a newer value that was pasted over is a conflict.
+    run(json!([
+        { "do": "insert", "range": "A191", "axis": "rows" },
+        { "do": "type", "cell": "B191", "text": "1000" },
+        { "do": "type", "cell": "B2", "text": "7" },
+    ]));
+    ben.call("reconnect", json!({}));
+    ben.call("seesTotal", json!({ "total": "1226" }));
+    ben.call("seesConflict", json!({ "sentence": "entered “7”, and Ben entered “10”" }));
+    let summary = send("GET", "/prices/content?as=csv&sheet=Sheet2", None);
+    assert_eq!(Vec::from_iter(summary.lines()), ["1226", "checked"]);
+    assert_eq!(ben.call("faults", json!({})), json!([]));
+}
+
+#[test]
 fn cells_that_are_not_loaded_are_locked_in_the_browser() {
     let stage = single_node();
     let send = |method: &str, path: &str, body: Value| {

@@ -4,6 +4,7 @@ import { ChangeSet, Text, type TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'
 import * as Y from 'yjs'
 import { commands } from '../src/text/commands/commands'
+import { listConflicts } from '../src/text/conflicts/records'
 import { TextUndoManager } from '../src/text/editor/undo-manager'
 import { repair } from '../src/text/repair'
 import { TableMemory } from '../src/text/repair/memory'
@@ -24,10 +25,6 @@ class User {
   readonly undoManager = new TextUndoManager(this.text, { captureTimeout: Infinity })
   readonly memory = new TableMemory(this.text)
   outbox: Uint8Array[] = []
-  isNotified = false
-  readonly onDuplicate = (): void => {
-    this.isNotified = true
-  }
 
   constructor(client: number) {
     this.doc.clientID = client
@@ -76,7 +73,7 @@ class User {
   }
 }
 
-/** Returns each user's final text, and whether they were notified of a duplicate. */
+/** Returns each user's final text, and whether they see a conflict. */
 export function play({ text, users: actions, undoing }: Round): Array<[string, boolean]> {
   const creator = new User(99)
   creator.text.insert(0, text)
@@ -103,5 +100,5 @@ export function play({ text, users: actions, undoing }: Round): Array<[string, b
     users[index]!.change(() => users[index]!.undoManager.undo())
     synchronize(users)
   }
-  return users.map(user => [user.text.toString(), user.isNotified])
+  return users.map(({ text }) => [text.toString(), listConflicts(text, (from, to) => text.toString().slice(from, to)).length > 0])
 }

@@ -3,8 +3,10 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import completions from '../../../shared/sheet/src/data/completion.tsv'
 import fitting from '../../../shared/sheet/src/format/fitting.tsv'
 import navigation from '../../../shared/sheet/src/grid/navigation.tsv'
+import { completeEntry } from '../src/sheet/formula/completion'
 import { Axis } from '../src/sheet/grid/axis'
 import { fitNumber } from '../src/sheet/grid/cell'
 import { moveSelection, TabRun } from '../src/sheet/grid/keys'
@@ -137,3 +139,11 @@ test('commands queued by an earlier version are upgraded', () => {
   assert.deepEqual(upgraded, { do: 'type', sheet: 's0', cell: ['r1', 'c0'], text: 'tea', seen: 'x' })
   assert.deepEqual(upgradeCommand(upgraded), upgraded)
 })
+
+for (const [column, typed, expected] of rows(completions)) {
+  test(`completion: ${typed} in ${column}`, () => {
+    const cells = column!.split('|')
+    const entryAt = (row: number): string | undefined => (/^('|\d+$)/.test(cells[row] ?? '') ? '' : cells[row] || undefined)
+    assert.equal(completeEntry(typed!, cells.indexOf('?'), entryAt) ?? '-', expected)
+  })
+}

@@ -9,10 +9,13 @@ use shared::limits::{ROOT_NAME_CHARS_MAX, ROOT_USUAL_BYTES_MAX, UPDATE_CLIENTS_M
 
 use super::DocumentKind;
 use super::guard::{Items, Lists};
-use super::roots::{CONTENT, META, OF_SHEET};
+use super::roots::{ANNOTATIONS, CONTENT, META, OF_SHEET};
 use super::update::content::ItemContent;
 use super::update::parser::{BlockKind, DeleteRange, Parent, UpdateBlock};
 use super::update::{UpdateValidationError, write_deletes};
+
+/// Larger annotations are listed, so that an administrator can remove them.
+const ANNOTATIONS_USUAL_BYTES_MAX: usize = 1024 * 1024;
 
 /// A document's additional root types.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, utoipa::ToSchema)]
@@ -84,7 +87,7 @@ fn find<'l, 'a>(
     items: &Items<'l, 'a>,
 ) -> impl Iterator<Item = RootBlocks<'l, 'a>> {
     let is_text = kind == DocumentKind::Text && has_own_content(kind, items);
-    lists.roots().into_iter().filter_map(move |name| {
+    lists.all_roots().into_iter().filter_map(move |name| {
         let root = Parent::Root(name);
         let is_own_text = is_text && name == CONTENT;
         let mut blocks = items.live(root, None);
@@ -93,7 +96,11 @@ fn find<'l, 'a>(
             blocks.extend(lists.keys(root).flat_map(|key| items.live(root, Some(key))));
         }
         let bytes = blocks.iter().map(|block| size(block, lists, items)).sum();
-        let usual = if is_own_text || name == META { ROOT_USUAL_BYTES_MAX } else { 0 };
+        let usual = match name {
+            ANNOTATIONS if kind == DocumentKind::Text => ANNOTATIONS_USUAL_BYTES_MAX,
+            _ if is_own_text || name == META => ROOT_USUAL_BYTES_MAX,
+            _ => 0,
+        };
         (bytes > usual).then(|| RootBlocks { root: OtherRoot { name: display_name(name), bytes }, blocks })
     })
 }

@@ -4,6 +4,8 @@
 pub const META: &str = "meta";
 /// The body of a text document.
 pub const CONTENT: &str = "content";
+/// The conflicts in a text document, and where its commented text has moved.
+pub const ANNOTATIONS: &str = "rustidocs.annotations";
 /// A spreadsheet's sheets.
 pub const SHEETS: &str = "sheets";
 /// A spreadsheet's defined names, for use in formulas.

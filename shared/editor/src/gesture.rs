@@ -47,8 +47,17 @@ pub enum Gesture {
     /// Fills a range with copies of its first row or column. A single row or column is filled from the one
     /// before it.
     Fill { range: RangeRef, axis: Axis },
-    /// Enters the same input in every visible cell of a range. A formula is written for the active cell.
-    TypeInto { range: RangeRef, text: String },
+    /// Enters the same input in every visible cell of a range. A formula is written for `cell`, or else for
+    /// the range's first corner.
+    TypeInto {
+        range: RangeRef,
+        text: String,
+        #[ts(optional)]
+        cell: Option<CellRef>,
+    },
+    /// Enters constants that the user has pasted or cleared while offline. Each cell is given by its ids, so
+    /// rows that other users have added in between are left alone.
+    EnterCells { cells: Vec<(CellRef, String)> },
     /// Enters totals for the numbers in a range, or for those next to it.
     AutoSum { range: RangeRef },
     /// Extends the series in `from` down to the end of the adjacent column.

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_calc::Values;
+use rustidocs_sheet::conflict::{ActionKind, Conflict};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, SheetId, WorkbookChange, formula};
 use serde_json::{Value, json};
@@ -293,6 +294,7 @@ impl ListEditor {
             "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
             "note" | "freeze_panes" => json!({"cell": cell, "text": "Is this right?"}),
             "type_into" => json!({"range": "J1:K1", "text": "note"}),
+            "enter_cells" => json!({"cells": [["J1", "note"], ["K1", ""]]}),
             "auto_sum" => json!({"sheet": "Sheet2", "range": "A4"}),
             "clear" | "merge" => json!({"range": "J1:K1"}),
             "replace" => json!({"find": "name", "with": "title"}),
@@ -347,6 +349,13 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
         (0..sheet.used_extent().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
     let mut beside: Vec<_> = beside.collect();
     beside.sort();
+    // `tests/pairs` checks when two actions must conflict.
+    let (actions, conflicts): (Vec<_>, Vec<_>) = conflicts.into_iter().partition(|it| !it.actions.is_empty());
+    for Conflict { actions, .. } in actions.iter().filter(|it| it.actions.contains(&ActionKind::Sort)) {
+        let is_harmless =
+            |kind: &ActionKind| matches!(kind, ActionKind::Insert | ActionKind::Delete | ActionKind::Formula);
+        assert!(!actions.iter().any(is_harmless), "a sort should not conflict: {actions:?}");
+    }
     if is_conflict_free {
         assert_eq!(beside, Vec::from_iter(labels), "the labels next to the list should match");
         assert_eq!(conflicts, [], "conflicts");

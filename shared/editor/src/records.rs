@@ -469,6 +469,9 @@ pub(crate) fn delete(
         }
     }
     let sheet = sheet.id().clone();
+    if let Some(((first, _), (last, _))) = cleared.first().zip(cleared.last()) {
+        document.add_removed_records(&sheet, CellRange { first_row: first.row, last_row: last.row, ..range });
+    }
     let mut edit = document.enter_values(&sheet, &[], cleared)?;
     edit.extend(document.delete_by_keys(&sheet, Axis::Row, gone)?);
     let SheetScope { workbook, sheet: here, .. } = SheetScope::new(document.workbook(), &sheet)?;

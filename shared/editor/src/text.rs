@@ -7,6 +7,7 @@ use rustidocs_document::data::PatchError;
 use rustidocs_document::rich::{
     Placement, RichFormat, RichTextError, RichTextNode, RichTextView, RootChoice, RowPlacement,
 };
+use rustidocs_document::text::conflicts::ResolveError;
 use rustidocs_document::text::{EMBED, VisibleText, normalize_newlines, words};
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
@@ -66,6 +67,8 @@ pub enum TextCommand {
         part: TextTarget,
         with: String,
     },
+    /// Resolves a conflict by keeping its version 0 or 1. Without `keep`, the text stays as it is.
+    ResolveConflict { conflict: String, keep: Option<usize> },
 }
 
 /// The text to edit: either `at` and `length`, or `find`.
@@ -194,6 +197,9 @@ pub fn apply_to_text(
             let updates = Vec::from_iter(document.patch(&patch).map_err(patch_rejection)?);
             return Ok(TextOutcome { updates, places: patch.len(), splices: None });
         }
+        TextCommand::ResolveConflict { conflict, keep } => {
+            return resolve_conflict(document, &conflict, keep);
+        }
         TextCommand::Append { text } => (at_offset(end, 0)?, text),
         // In rich text, the match is included so that it lends its formatting to the new text.
         TextCommand::Insert { text, at, before, after, all } => match (at, before, after) {
@@ -210,6 +216,32 @@ pub fn apply_to_text(
         TextCommand::Replace { part, with } => (resolve(part)?, with),
     };
     replace_places(document, view.as_ref(), &places, &text)
+}
+
+fn resolve_conflict(
+    document: &mut TextDocument,
+    id: &str,
+    keep: Option<usize>,
+) -> Result<TextOutcome, CommandRejection> {
+    let version = document.conflict_version(id, keep.unwrap_or_default());
+    let mut replacements = match (version, keep) {
+        (Err(ResolveError::Resolved), _) => return Err(EditError::NoConflict.into()),
+        (_, None) => Vec::new(),
+        (Err(ResolveError::NoVersion), _) => {
+            return Err(CommandRejection::NoPlace("a version for which `can_keep` is true"));
+        }
+        (Ok(replacements), _) => replacements,
+    };
+    replacements.iter_mut().for_each(|(range, _)| *range = document.range_without_embeds(range));
+    let splices = replacements
+        .iter()
+        .map(|(range, text)| Splice { range: range.clone(), inserted: text.chars().count() });
+    let splices = Vec::from_iter(splices.rev());
+
+    let ascending = Vec::from_iter(replacements.iter().rev().map(|(range, text)| (range.clone(), &text[..])));
+    let mut updates = Vec::from_iter(document.replace_text(&ascending)?);
+    updates.extend(document.dismiss_conflict(id).map_err(EditError::from)?);
+    Ok(TextOutcome { updates, places: 1, splices: Some(splices) })
 }
 
 fn patch_rejection(PatchError { code, message, pointer }: PatchError) -> CommandRejection {

@@ -4,6 +4,7 @@ use super::{
     Axis, CellRange, ChartAction, DimensionKey, EditError, Filter, Position, Sheet, SheetChange,
     SheetDocument, SheetEdit, Style, StyleChange,
 };
+use crate::conflict::StepKind;
 use crate::data::search::Replacement;
 use crate::grid::selection::Selection;
 use crate::style::rules::Rule;
@@ -160,6 +161,7 @@ impl SheetDocument {
     ///
     /// Returns the error of the underlying method, such as [`Self::enter_input`] for [`SheetAction::Type`].
     pub fn apply_action(&mut self, sheet: &str, action: &SheetAction) -> Result<SheetEdit, EditError> {
+        self.add_steps_of(sheet, action);
         match action {
             SheetAction::Type(at, text) => self.enter_input(sheet, *at, text),
             SheetAction::Clear(range) => self.clear(sheet, self.expand_to_merged_cells(sheet, *range)),
@@ -202,6 +204,31 @@ impl SheetDocument {
             }
             SheetAction::Chart(action) => self.apply_chart_action(sheet, action),
         }
+    }
+
+    /// Describes an action for the action log. Formulas, cuts and charts add their own steps.
+    fn add_steps_of(&mut self, sheet: &str, action: &SheetAction) {
+        let (kind, range) = match action {
+            SheetAction::Toggle(selection, _) => (StepKind::Format, selection.range()),
+            SheetAction::Format(range, _) => (StepKind::Format, *range),
+            SheetAction::Merge(range) | SheetAction::Unmerge(range) => (StepKind::Merge, *range),
+            SheetAction::AddRule(range, _) => (StepKind::Attach, *range),
+            SheetAction::Validate { range, .. } => (StepKind::DropDown, *range),
+            SheetAction::MakeTable(range) => (StepKind::Table, *range),
+            SheetAction::Note(at, ..) => (StepKind::Note, CellRange::cell(*at)),
+            SheetAction::DeleteNotes(range) => (StepKind::Note, *range),
+            // The new rows or columns go between these two.
+            SheetAction::Insert(lines) => {
+                return self.add_line_step(
+                    StepKind::Insert,
+                    sheet,
+                    lines.axis,
+                    (lines.at.saturating_sub(1), lines.at),
+                );
+            }
+            _ => return,
+        };
+        self.add_step(kind, sheet, self.expand_to_merged_cells(sheet, range));
     }
 
     /// Performs several actions as one undo step. They must not move rows or columns.

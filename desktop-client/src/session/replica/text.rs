@@ -122,12 +122,26 @@ impl TextReplica {
             return Ok(UndoOutcome::default());
         };
         let cause = if is_reconnect { ChangeCause::Reconnect } else { cause };
-        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undo_outcome)
+        let mut outcome = undo_outcome(repair(&mut self.document, &before, &steps, cause, &mut self.memory)?);
+        let mut updates = Vec::from_iter(outcome.update.take().map(Vec::from));
+        updates.extend(self.document.add_conflicts(self.memory.take_duplicates())?);
+        if !updates.is_empty() {
+            outcome.update = Some(yrs::merge_updates_v1(updates).map_err(|_| EnginePanic)?.into());
+        }
+        Ok(outcome)
     }
 
-    /// See [`TableRepairState::take_duplicate_flag`].
-    pub fn take_duplicate_flag(&mut self) -> bool {
-        self.memory.take_duplicate_flag()
+    /// Changes the document's conflicts or moved anchors, but not its text. Returns the update to send to
+    /// peers.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`EnginePanic`] if the document is already corrupt or if this change corrupts it.
+    pub fn annotate(
+        &mut self,
+        edit: impl FnOnce(&mut TextDocument) -> Result<Option<Vec<u8>>, EnginePanic>,
+    ) -> Result<Option<Bytes>, EnginePanic> {
+        Ok(edit(&mut self.document)?.map(Bytes::from))
     }
 
     /// Applies remote updates in one transaction. Returns the changes for the view.

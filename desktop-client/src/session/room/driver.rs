@@ -28,6 +28,7 @@ use crate::session::directory::{Directory, DirectoryError};
 use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpenRequestId};
+use crate::session::pending::LocalEdit;
 use crate::session::server::ServerAddress;
 
 mod health;
@@ -275,16 +276,7 @@ impl Driver {
     fn edit(&mut self, update: Bytes) {
         let now = self.now_ms();
         match self.room.apply_local_edit(update, now) {
-            Ok(edits) => {
-                if let Some(journal) = &mut self.journal
-                    && let Err(error) = edits.iter().try_for_each(|edit| journal.append(edit))
-                {
-                    tracing::error!(%error, "failed to write the journal");
-                    self.room.kept = false;
-                }
-                self.sync_at.get_or_insert_with(|| Instant::now() + JOURNAL_SYNC_WAIT);
-                self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
-            }
+            Ok(edits) => self.journal_edits(&edits),
             Err(EditRejection::Full) => {
                 self.close_page(tr("Too many unsaved changes. Reconnect to continue editing."))
             }
@@ -293,6 +285,17 @@ impl Driver {
                 self.close_page(tr("Something went wrong. Reopen the document to continue editing."));
             }
         }
+    }
+
+    fn journal_edits(&mut self, edits: &[LocalEdit]) {
+        if let Some(journal) = &mut self.journal
+            && let Err(error) = edits.iter().try_for_each(|edit| journal.append(edit))
+        {
+            tracing::error!(%error, "failed to write the journal");
+            self.room.kept = false;
+        }
+        self.sync_at.get_or_insert_with(|| Instant::now() + JOURNAL_SYNC_WAIT);
+        self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
     }
 
     fn on_messages(&mut self, messages: Vec<RoomInboundMessage>) {
@@ -320,6 +323,9 @@ impl Driver {
             if let Some(number) = self.room.on_message(message, now) {
                 self.on_saved(number);
             }
+        }
+        if let Some(edit) = self.room.store_conflicts(now) {
+            self.journal_edits(&[edit]);
         }
     }
 
@@ -436,6 +442,7 @@ impl Driver {
         }
         if self.copy_at.is_some_and(|at| at <= now) {
             self.copy_at = None;
+            self.room.discard_deleted();
             self.write_local_copy();
         }
     }

@@ -15,10 +15,13 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use rustidocs_document::text::conflicts::MergeWatcher;
 use rustidocs_document::update::redact::Placeholders;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::{Access, AccessRole};
-use rustidocs_document::{ApplyOutcome, Document, DocumentKind, UpdateValidationError, validate};
+use rustidocs_document::{
+    ApplyOutcome, Document, DocumentKind, DocumentOptions, UpdateValidationError, validate,
+};
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 
@@ -43,6 +46,10 @@ const ANSWERS_MAX: usize = 4;
 pub struct Room {
     document: Document,
     pending: PendingEdits,
+    /// Finds the conflicts between a text document's pending edits and remote ones.
+    merges: MergeWatcher,
+    /// The local user's name.
+    author: String,
     presence: RoomPresence,
     saving: SaveTracker,
     connection: ConnectionStatus,
@@ -92,7 +99,9 @@ impl Room {
     /// `observer` is the id for the room's copy.
     pub fn new(kind: DocumentKind, client: ClientId, observer: ClientId, person: &Collaborator) -> Room {
         Room {
-            document: Document::new(kind, observer),
+            document: Document::new(document_options(kind), observer),
+            merges: MergeWatcher::default(),
+            author: person.name.clone(),
             pending: PendingEdits::default(),
             presence: RoomPresence::new(client, person),
             saving: SaveTracker::default(),
@@ -115,7 +124,8 @@ impl Room {
     pub fn restore(&mut self, copy: Option<&[u8]>, left: &[LocalEdit]) {
         // A full document may exceed the message size limit.
         if let Some(copy) = copy
-            && let Ok(document) = Document::load(self.document.kind(), self.document.client(), copy)
+            && let Ok(document) =
+                Document::load(document_options(self.document.kind()), self.document.client(), copy)
         {
             self.document = document;
             self.ready = true;
@@ -133,6 +143,7 @@ impl Room {
     /// Merges a local copy that was downloaded while the room was disconnected.
     pub fn merge_local_copy(&mut self, copy: &[u8]) {
         self.track_placeholders(copy);
+        self.watch_merge(copy);
         match self.document.merge_snapshot(copy) {
             Ok(missed) => self.foreign.extend(missed.map(Bytes::from)),
             Err(error) => tracing::warn!(%error, "failed to merge the local copy"),
@@ -159,7 +170,33 @@ impl Room {
 
         self.saving.record_edit(now_ms);
         self.other_roots.mark_changed();
+        self.merges.reset();
         Ok(edits)
+    }
+
+    /// Stores the conflicts that the latest remote updates have caused, and returns the edit to write to the
+    /// journal. The page receives it as if it were a remote edit.
+    pub fn store_conflicts(&mut self, now_ms: u64) -> Option<LocalEdit> {
+        let stored = self.merges.store_conflicts(&mut self.document, &self.author);
+        if self.pending.is_empty() {
+            self.merges.reset();
+        }
+        let update =
+            stored.inspect_err(|error| tracing::warn!(%error, "failed to store conflicts")).ok()??;
+        let update = Bytes::from(update);
+        self.foreign.push(update.clone());
+        self.saving.record_edit(now_ms);
+        Some(self.pending.push(update).clone())
+    }
+
+    /// Discards deleted text, unless a conflict with a pending edit may need it.
+    pub fn discard_deleted(&mut self) {
+        if self.document.kind() == DocumentKind::Text
+            && self.pending.is_empty()
+            && let Err(error) = self.document.discard_deleted()
+        {
+            tracing::warn!(%error, "failed to discard deleted text");
+        }
     }
 
     /// Sets the user's access level for the document. Unsaved edits are not sent unless the user has write
@@ -338,12 +375,21 @@ impl Room {
         self.is_stale |= self.document.kind() == DocumentKind::Sheet && self.placeholders.observe(update);
     }
 
+    fn watch_merge(&mut self, update: &[u8]) {
+        if self.document.kind() == DocumentKind::Text && self.can_write() {
+            let unsaved = self.pending.iter().map(|edit| &edit.update[..]);
+            let is_live = self.connected.as_ref().is_some_and(|connected| connected.synced);
+            self.merges.observe(&self.document, update, unsaved, is_live);
+        }
+    }
+
     fn apply_remote_update(&mut self, update: Bytes) {
         // Every resync repeats the log's pending entries, whose dependencies may never arrive.
         if self.document.pending_updates().any(|pending| pending == update) {
             return;
         }
         self.track_placeholders(&update);
+        self.watch_merge(&update);
         self.other_roots.mark_changed();
         match self.document.apply(&update) {
             Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known) => {
@@ -397,6 +443,11 @@ impl Room {
             from < clock && !ranges.clone().any(|range| range.client == client && range.start <= from)
         })
     }
+}
+
+/// A conflict in a text document offers versions that include deleted text, even after a restart.
+fn document_options(kind: DocumentKind) -> DocumentOptions {
+    DocumentOptions { kind, keep_deleted: kind == DocumentKind::Text }
 }
 
 #[cfg(test)]

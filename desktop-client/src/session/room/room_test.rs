@@ -345,3 +345,31 @@ fn receive(window: &mut Window, message: RoomInboundMessage) {
     let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
     window.page.0.apply(&updates);
 }
+
+#[test]
+fn offline_edit_from_an_earlier_run_conflicts_with_a_missed_one() {
+    let (mut ana, mut ben) = (Typist::new(PAGE), Typist::new(6));
+    let original = ana.type_text(0, "500 euros");
+    ben.0.apply(&[&original]);
+    ben.0.splice(0, 1, "7", 0).unwrap();
+
+    let mut earlier = room();
+    earlier.restore(Some(&original), &[]);
+    let mut unsaved = earlier.apply_local_edit(ana.delete_text(0, 3), 0).unwrap();
+    unsaved.extend(earlier.apply_local_edit(ana.type_text(0, "650"), 0).unwrap());
+    earlier.discard_deleted();
+
+    let mut room = Room::new(DocumentKind::Text, 7, 1_007, &Collaborator::new("Ana", None));
+    unsaved.iter().for_each(|edit| _ = room.pending.push(edit.update.clone()));
+    room.restore(earlier.state().as_deref(), &unsaved);
+    room.on_connect(Access::without_auth());
+    room.on_message(RoomInboundMessage::Update(ben.0.document().snapshot().unwrap().into()), 0);
+    room.on_message(RoomInboundMessage::Saved(2), 0);
+    let stored = room.store_conflicts(0).unwrap();
+
+    ben.0.apply(&[&unsaved[0].update, &unsaved[1].update, &stored.update]);
+    let versions =
+        Vec::from_iter(ben.0.conflicts().remove(0).versions.into_iter().map(|it| (it.author, it.value)));
+    assert_eq!(versions, [("Ana".into(), "650".into()), (String::new(), "700".into())]);
+    assert_eq!(room.store_conflicts(0), None);
+}

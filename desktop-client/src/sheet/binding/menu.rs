@@ -46,6 +46,7 @@ const ACTIONS: &[(&str, ActionFn)] = &[
     ("openLink", |binding| binding.active_link().iter().for_each(|link| binding.follow_link(link))),
     ("removeLink", |binding| binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(None)))),
     ("names", |binding| binding.parts.bar.names_button().popup()),
+    ("showFormulas", |binding| binding.toggle_formulas()),
     ("width", Binding::prompt_width),
 ];
 

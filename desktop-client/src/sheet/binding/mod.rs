@@ -28,7 +28,7 @@ use rustidocs_sheet::{CellKey, PersonalFilters, Sheet, SheetId, Workbook, Workbo
 
 use super::busy_indicator::CalculationIndicator;
 use super::cell_editor::CellEditor;
-use super::conflict_bar::ConflictBar;
+use super::conflicts::ConflictEvent;
 use super::filter_bar::FilterBar;
 use super::formula_bar::FormulaBar;
 use super::function_help::FunctionHelp;
@@ -41,6 +41,7 @@ use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::SheetReplica;
 use crate::session::replica::sheet::apply;
 use crate::ui::accessible::with_accessible_name;
+use crate::ui::conflict_bar::ConflictBar;
 
 mod data;
 mod display;
@@ -55,6 +56,7 @@ use data::charts::Charts;
 use data::find::SearchState;
 use display::show::LoadedRegion;
 use editing::background::BackgroundJobs;
+use editing::completion::Completion;
 use editing::typing::NO_PERMISSION;
 use formulas::assist::Suggestions;
 use formulas::pointing::PointedReference;
@@ -71,6 +73,8 @@ pub enum BindingEvent {
     Filters(Vec<SavedFilter>),
     /// A background job started or stopped using the document.
     Busy(bool),
+    /// A command that keystrokes were waiting for has finished.
+    KeysReleased,
     /// The document is no longer usable.
     Failed,
     /// The session has ended and no longer accepts edits.
@@ -86,7 +90,7 @@ pub(super) struct SheetWidgets {
     pub(super) tools: Toolbar,
     pub(super) help: FunctionHelp,
     pub(super) filter: FilterBar,
-    pub(super) conflicts: ConflictBar,
+    pub(super) conflicts: ConflictBar<ConflictEvent>,
     pub(super) calculation: CalculationIndicator,
     /// The text in the formula bar and in the cell editor.
     pub(super) text: gtk::EntryBuffer,
@@ -143,6 +147,13 @@ pub(super) struct Binding {
     /// The cells that have unresolved comment threads, with the thread ids.
     commented: RefCell<Vec<(String, CellAnchor)>>,
     copied: RefCell<Option<ClipboardCells>>,
+    /// The copied cells, while they have an outline.
+    outlined: RefCell<Option<SelectedCells>>,
+    completion: RefCell<Completion>,
+    /// True if cells show their formulas instead of the results.
+    shows_formulas: Cell<bool>,
+    /// The number of running or queued commands that keystrokes must wait for.
+    key_holds: Cell<usize>,
     /// The source cells of the format painter, while it is on.
     painter: RefCell<Option<SelectedCells>>,
     /// The cells that were selected before the cell editor opened on one of them.
@@ -193,6 +204,10 @@ impl Binding {
             peers: RefCell::default(),
             commented: RefCell::default(),
             copied: RefCell::default(),
+            outlined: RefCell::default(),
+            completion: RefCell::default(),
+            shows_formulas: Cell::new(false),
+            key_holds: Cell::new(0),
             painter: RefCell::default(),
             selected_before_typing: RefCell::default(),
             own_filters: RefCell::default(),

@@ -231,12 +231,14 @@ impl SheetFixture {
 
     /// The outline around the cut cells.
     pub(super) fn cut_outline(&self) -> Option<Selection> {
-        self.binding.parts.grid.read(|model| model.cut)
+        self.binding.parts.grid.read(|model| model.copied)
     }
 
     /// The grid's accessible description.
     pub(super) fn description(&self) -> String {
-        self.binding.parts.grid.tooltip_text().unwrap_or_default().into()
+        let grid = &self.binding.parts.grid;
+        let parts = [grid.read(|model| model.spoken.clone()), grid.tooltip_text().unwrap_or_default().into()];
+        parts.join("; ").trim_end_matches("; ").to_owned()
     }
 }
 

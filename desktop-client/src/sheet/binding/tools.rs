@@ -45,8 +45,13 @@ impl Binding {
             binding.focus();
             binding.handle_tool_event(event);
         }));
-        let (keys, cancel) =
-            (gtk::EventControllerKey::new(), weak::callback(self, |it| _ = it.stop_painting()));
+        let (keys, cancel) = (
+            gtk::EventControllerKey::new(),
+            weak::callback(self, |it| {
+                it.stop_painting();
+                it.hide_copy_outline();
+            }),
+        );
         keys.connect_key_pressed(move |_, key, _, _| {
             if key == gtk::gdk::Key::Escape {
                 cancel();

@@ -133,8 +133,8 @@ impl GridFrame<'_> {
         self.draw_selection();
         self.draw_handles();
         self.draw_references();
-        if let Some(cut) = &self.model.cut {
-            self.draw_dashed_outline(&self.colors.text, cut);
+        if let Some(copied) = &self.model.copied {
+            self.draw_dashed_outline(&self.colors.text, copied);
         }
         self.draw_indicators(rows, cols);
     }
@@ -168,7 +168,9 @@ impl GridFrame<'_> {
     fn draw_handles(&self) {
         const SIZE: f64 = 7.0;
         let model = self.model;
-        if !model.is_full_line_selection(sheet::Axis::Row) && !model.is_full_line_selection(sheet::Axis::Col)
+        if model.selected_cells() == model.selection
+            && !model.is_full_line_selection(sheet::Axis::Row)
+            && !model.is_full_line_selection(sheet::Axis::Col)
         {
             let (x, y, width, height) = self.selection_rect(&model.selection);
             let (right, bottom) = (x + width - 5.0, y + height - 5.0);
@@ -366,10 +368,11 @@ impl GridFrame<'_> {
             self.fill(&self.colors.accent.with_alpha(0.14), x, y, width, height);
             self.outline(&self.colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
-        let selection = &self.model.selection;
+        let selection = &self.model.selected_cells();
         let (x, y, width, height) = self.selection_rect(selection);
         if !selection.is_single() {
-            let (ax, ay, awidth, aheight) = self.selection_rect(&Selection::cell(selection.active));
+            let (ax, ay, awidth, aheight) =
+                self.selection_rect(&Selection::cell(self.model.selection.active));
             let veil = self.colors.accent.with_alpha(0.14);
             // The active cell is not shaded, so fill the four areas above, below, left and right of it.
             self.fill(&veil, x, y, width, ay - y);
@@ -438,7 +441,7 @@ impl GridFrame<'_> {
     }
 
     fn draw_col_headers(&mut self, pane: &Pane) {
-        let selected = self.model.merges.expand_range(self.model.selection.range());
+        let selected = self.model.merges.expand_range(self.model.selected_cells().range());
         let chosen = blend(&self.colors.header, &self.colors.accent, 0.25);
 
         self.snapshot.push_clip(&rectangle(pane.start, 0.0, pane.length, HEADER_HEIGHT));
@@ -460,7 +463,7 @@ impl GridFrame<'_> {
     fn draw_row_headers(&mut self, pane: &Pane) {
         let model = self.model;
         let (left, start) = (model.header_width(), model.marks.groups_width());
-        let selected = model.merges.expand_range(model.selection.range());
+        let selected = model.merges.expand_range(model.selected_cells().range());
         let chosen = blend(&self.colors.header, &self.colors.accent, 0.25);
         self.snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
         self.fill(&self.colors.header, 0.0, pane.start, left, pane.length);

@@ -235,7 +235,7 @@ impl Grid {
                 model.clear_extra_ranges();
             }
             if model.selection != selection {
-                model.tabbed = None;
+                (model.tabbed, model.entry_range) = (None, None);
             }
             std::mem::replace(&mut model.selection, selection) != selection
         };

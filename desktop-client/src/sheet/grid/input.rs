@@ -38,6 +38,8 @@ pub(super) enum Drag {
 
 /// Maximum number of additional ranges in a multi-range selection.
 const RANGES_MAX: usize = shared::limits::CHART_SERIES_MAX;
+/// Maximum number of merged cells that Tab or Enter passes over.
+const MERGED_STEPS_MAX: usize = 10_000;
 /// Minimum row or column size when resizing by drag, in pixels.
 const LINE_MIN: f64 = 8.0;
 /// Minimum drag distance that moves rows or columns, in pixels. Anything shorter is a click.
@@ -152,7 +154,7 @@ fn selection_for_part(model: &Model, part: GridPart) -> Option<Selection> {
 fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
     let part = part(grid, x, y);
     let chosen = part.and_then(|part| grid.read(|model| selection_for_part(model, part)));
-    let current = grid.read(|model| model.selection);
+    let current = grid.read(Model::selected_cells);
     if let Some(chosen) = chosen.filter(|_| button == gtk::gdk::BUTTON_PRIMARY) {
         let from = grid
             .read(|model| model.pointed)
@@ -281,9 +283,9 @@ fn try_insert_reference(grid: &Grid, at: Selection) -> bool {
 /// not scroll to the bottom of the sheet.
 fn select_without_scrolling(grid: &Grid, selection: Selection) {
     let selection = grid.read(|model| model.merges.snap_selection(selection));
-    let changed = grid.read(|model| model.selection != selection);
+    let changed = grid.read(|model| model.selected_cells() != selection);
     if changed {
-        grid.update(|model| (model.selection, model.tabbed) = (selection, None));
+        grid.update(|model| (model.selection, model.tabbed, model.entry_range) = (selection, None, None));
         grid.imp().emit(GridEvent::Selected(selection));
     }
 }
@@ -524,6 +526,37 @@ pub(super) fn selection_after_key(
 /// are hidden.
 pub(super) fn skip_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
     next_visible(model, moved, direction, extend).unwrap_or(model.selection)
+}
+
+/// Returns the cell after the active one in a range. Tab goes row by row, Enter column by column, and both
+/// wrap around.
+pub(super) fn next_in_range(model: &Model, range: CellRange, direction: Direction) -> Position {
+    let is_forward = matches!(direction, Direction::Right | Direction::Down);
+    let inner = if matches!(direction, Direction::Left | Direction::Right) { Axis::Col } else { Axis::Row };
+    // Returns the next visible row or column, and whether it was reached by wrapping around.
+    let advance = |axis: Axis, from: usize| {
+        let (sizes, first, last) = match axis {
+            Axis::Row => (&model.rows, range.first_row, range.last_row),
+            Axis::Col => (&model.cols, range.first_col, range.last_col),
+        };
+        let is_visible = |line: &usize| sizes.size(*line) > 0.0;
+        let (next, wrapped) = if is_forward {
+            ((from + 1..=last).find(is_visible), (first..from).find(is_visible))
+        } else {
+            ((first..from).rfind(is_visible), (from + 1..=last).rfind(is_visible))
+        };
+        (next.or(wrapped).unwrap_or(from), next.is_none())
+    };
+    let step = |at: &Position| {
+        let ((row, wraps_rows), (col, wraps_cols)) = (advance(Axis::Row, at.row), advance(Axis::Col, at.col));
+        Some(match inner {
+            Axis::Col => Position { row: if wraps_cols { row } else { at.row }, col },
+            Axis::Row => Position { row, col: if wraps_rows { col } else { at.col } },
+        })
+    };
+    let from = model.selection.active;
+    let mut cells = std::iter::successors(step(&from), step).take(MERGED_STEPS_MAX);
+    cells.find(|at| model.merges.anchor_cell(*at) == *at).unwrap_or(from)
 }
 
 fn next_visible(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Option<Selection> {

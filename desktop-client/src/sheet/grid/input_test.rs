@@ -111,7 +111,8 @@ fn navigation_matches_shared_fixtures() {
                 }
             }
             let selection = grid.read(|model| model.selection);
-            let range = Selection::from(grid.read(|model| model.merges.expand_range(selection.range())));
+            let range =
+                Selection::from(grid.read(|model| model.merges.expand_range(model.selected_cells().range())));
             let [active, first, last] = [selection.active, range.active, range.extent].map(|at| at.name());
             assert_eq!(format!("{active} {first}:{last}"), expected, "{line}");
         }

@@ -37,6 +37,7 @@ pub use model::{Align, DisplayCell, Model, Number, PeerSelection};
 
 use super::selection::{Direction, Position, Selection};
 use super::tools::ToolEvent;
+use crate::ui::accessible::set_accessible_name;
 
 /// User actions in the grid.
 #[derive(Debug, Clone, PartialEq)]
@@ -164,8 +165,14 @@ impl Grid {
     }
 
     /// Moves the selection by one cell in response to Tab or Enter. After a series of Tab presses, Enter
-    /// returns to the starting column.
+    /// returns to the starting column. If several cells are selected, the active cell moves among them.
     pub fn step(&self, way: Direction) {
+        let selected = self.read(Model::selected_cells);
+        if !selected.is_single() {
+            let next = self
+                .read(|model| input::next_in_range(model, model.merges.expand_range(selected.range()), way));
+            return self.activate_within(selected, next);
+        }
         let (moved, tabbed) = self.read(|model| {
             let from = model.selection.active;
             let began = model.tabbed.filter(|(_, at)| *at == from).map(|(col, _)| col);
@@ -185,6 +192,12 @@ impl Grid {
         self.imp().model.borrow_mut().tabbed = tabbed;
     }
 
+    /// Makes a cell the active one, while the range around it stays selected.
+    pub fn activate_within(&self, range: Selection, at: Position) {
+        self.select(Selection::cell(at));
+        self.set_field(|model| &mut model.entry_range, (!range.is_single()).then_some((range, at)));
+    }
+
     /// Returns true if this point is on the active cell's drop-down arrow.
     fn is_on_dropdown_arrow(&self, x: f64, y: f64) -> bool {
         let active = self.read(|model| model.selection.active);
@@ -197,15 +210,20 @@ impl Grid {
             && (top.max(first.1)..top + height).contains(&y)
     }
 
-    /// Sets the grid's description for assistive technologies, which cannot access custom-drawn cells.
-    pub fn describe(&self, description: &str) {
-        if self.tooltip_text().as_deref() == Some(description) {
-            return;
+    /// Describes the grid for screen readers, which cannot access custom-drawn cells. They speak `cell`
+    /// whenever it changes, but `peers` only on request, or when the grid gets the focus.
+    pub fn describe(&self, cell: String, peers: &str) {
+        let is_new = self.read(|model| model.spoken != cell);
+        if is_new {
+            set_accessible_name(self, &cell);
+            self.imp().model.borrow_mut().spoken = cell;
         }
-        // GTK 4.8 uses the tooltip of a widget as its accessible description. The tooltip itself must not
-        // appear.
-        self.set_tooltip_text(Some(description));
-        self.set_has_tooltip(false);
+        if is_new || self.tooltip_text().unwrap_or_default() != peers {
+            // GTK 4.8 uses the tooltip of a widget as its accessible description. Setting it also makes GTK
+            // announce the new name. The tooltip itself must not appear.
+            self.set_tooltip_text(Some(peers));
+            self.set_has_tooltip(false);
+        }
     }
 
     /// Moves a selection past hidden rows or columns.

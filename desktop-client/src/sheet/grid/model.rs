@@ -140,6 +140,9 @@ pub struct Model {
     pub referred: Vec<(Selection, usize)>,
     /// The column where a sequence of Tab presses started, and the cell where it ended.
     pub tabbed: Option<(usize, Position)>,
+    /// The selected range while the user enters data in it, and its active cell, which is then
+    /// [`Model::selection`].
+    pub entry_range: Option<(Selection, Position)>,
     /// The sheet's notes, as displayed.
     pub notes: BTreeMap<Position, Rc<str>>,
     /// The cells with open comment threads.
@@ -148,8 +151,10 @@ pub struct Model {
     pub hovered: Option<Position>,
     /// True if the active cell has a drop-down.
     pub choosable: bool,
-    /// Cells that were cut and will move when pasted.
-    pub cut: Option<Selection>,
+    /// What a screen reader says about the active cell.
+    pub spoken: String,
+    /// The cells that were copied or cut.
+    pub copied: Option<Selection>,
     /// Other users' selections.
     pub peers: Vec<PeerSelection>,
     /// Frozen panes, filter buttons and other decorations.
@@ -167,6 +172,12 @@ impl Model {
     /// The number of rows and columns.
     pub fn size(&self) -> Position {
         Position { row: self.rows.count(), col: self.cols.count() }
+    }
+
+    /// Returns the cells that commands apply to. The active cell may be anywhere inside them.
+    pub fn selected_cells(&self) -> Selection {
+        let entry_range = self.entry_range.filter(|(_, at)| self.selection == Selection::cell(*at));
+        entry_range.map_or(self.selection, |(range, _)| range)
     }
 
     /// Returns the ranges selected in addition to [`Model::selection`].

@@ -199,6 +199,9 @@ impl Preview {
     /// Restyles the text immediately, unless the tags are up to date.
     pub(super) fn update(&self) {
         let (view, buffer) = (&self.view, self.view.buffer());
+        if !self.is_held.get() {
+            self.deselect_leading_markup();
+        }
         let caret = buffer.iter_at_mark(&buffer.get_insert());
         let before = self.carets.get();
         if !self.is_held.get() {
@@ -231,6 +234,22 @@ impl Preview {
             self.figures.refresh_stale();
         }
         self.styled.replace(Some(scene));
+    }
+
+    /// Shortens a selection that only appears to end at the start of a line, so that deleting it keeps that
+    /// line's hidden markup.
+    fn deselect_leading_markup(&self) {
+        let buffer = self.view.buffer();
+        let Some((start, end)) = buffer.selection_bounds() else { return };
+        let mut line_start = end;
+        line_start.set_line_offset(0);
+        if start < line_start && self.tags.hides(line_start.offset()..end.offset()) {
+            let is_forward = buffer.cursor_position() == end.offset();
+            buffer.move_mark(
+                &if is_forward { buffer.get_insert() } else { buffer.selection_bound() },
+                &line_start,
+            );
+        }
     }
 
     /// Applies tags to the given character range. Returns the decorations that the view must draw in that

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use crate::auth::AccessDenied;
 use crate::auth::members::MemberError;
-use crate::room::save::three_way::TextConflict;
+use crate::room::save::three_way::WriteConflict;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 use crate::store::export::ExportError;
@@ -29,7 +29,7 @@ pub struct Problem {
     /// JSON pointer (RFC 6901) to the invalid part of the request.
     pub pointer: Option<String>,
     /// The passages that could not be merged.
-    pub conflicts: Vec<TextConflict>,
+    pub conflicts: Vec<WriteConflict>,
 }
 
 /// The reason why a request failed, as problem details (RFC 9457).
@@ -40,7 +40,7 @@ pub struct ProblemDetails {
     #[schema(value_type = ErrorCode)]
     code: &'static str,
     /// The passages that could not be merged.
-    conflicts: Option<Vec<TextConflict>>,
+    conflicts: Option<Vec<WriteConflict>>,
     /// A message in English. Its wording may change.
     detail: String,
     /// The limit that was exceeded, for the codes that have one.

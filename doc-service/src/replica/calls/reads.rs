@@ -10,7 +10,6 @@ use rustidocs_editor::reference::SheetScope;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
-use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{InputContext, Sheet, Workbook};
 use serde_json::{Value, json};
 use shared::error_code::ErrorCode;
@@ -19,7 +18,7 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
-use super::conflicts::ConflictList;
+use super::conflicts::{ConflictList, ListedConflict};
 use super::revision::Revision;
 use super::schemas::RangeValues;
 use super::scratch::no_cells_error;
@@ -190,7 +189,8 @@ fn capture(
     let state = match (content, &read) {
         (ReplicaContent::Text(text), _) => return read_text(text, read),
         (ReplicaContent::Sheet(session), ReadOp::Conflicts(page)) => {
-            let all = session.document().conflicts_up_to(usize::MAX, &context.locale);
+            let all = session.document().conflicts_up_to(usize::MAX, &context.locale).conflicts;
+            let all = all.into_iter().map(ListedConflict::Sheet);
             return Ok(CapturedRead::Done(Body::Json(json!(ConflictList::select(all, page)?))));
         }
         // These operations do not need formula values, so they do not start the evaluator.
@@ -228,8 +228,9 @@ pub(crate) fn export_encoded(
 fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem> {
     let json = match read {
         ReadOp::Anchor(quote) => json!(anchors::for_text(text, &quote)?),
-        // Concurrent text edits never overwrite each other.
-        ReadOp::Conflicts(page) => json!(ConflictList::select(Conflicts::default(), &page)?),
+        ReadOp::Conflicts(page) => {
+            json!(ConflictList::select(text.conflicts().into_iter().map(ListedConflict::Text), &page)?)
+        }
         ReadOp::Places(all) => json!(anchors::resolve_in_text(text, &all)),
         ReadOp::Quotes(all) => json!(anchors::redact_in_text(text, &all)),
         ReadOp::Content(formats, _) => {

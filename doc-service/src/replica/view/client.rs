@@ -12,6 +12,7 @@ use shared::limits::{SHEET_NOTES_MAX, SHEET_SHOWN_CHARS_MAX, SHEET_VIEW_CELLS_MA
 use shared::protocol::state_vector::ClientId;
 
 use super::charts::SentCharts;
+use super::download::SheetPart;
 use super::request::RequestError;
 use super::search::Search;
 use super::tables::TableUpdate;
@@ -59,7 +60,7 @@ pub struct SheetClient {
 }
 
 /// Visible rows and columns.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct BrowserViewport {
     pub(super) rows: Range<usize>,
     pub(super) cols: Range<usize>,
@@ -95,6 +96,7 @@ pub(super) struct DirtyState {
     pub(super) copied: Option<ClipboardFormats>,
     pub(super) tables: TableUpdate,
     pub(super) synced: Option<u64>,
+    pub(super) download: Option<SheetPart>,
     pub(super) draft: Option<RebasedDraft>,
 }
 

@@ -13,7 +13,7 @@
 //!   written.
 //! - [`client`]: per-client state. [`request`]: incoming messages. [`view_update`]: outgoing messages.
 //! - [`summary`]: selection totals. [`search`]: finds cells.
-//! - [`tables`]: sort and filter queries. [`charts`]: chart images.
+//! - [`tables`]: sort and filter queries. [`charts`]: chart images. [`download`]: values for offline use.
 //!
 //! # The protocol
 //!
@@ -49,6 +49,7 @@
 pub(super) mod browsers;
 pub mod charts;
 pub mod client;
+mod download;
 mod layouts;
 pub mod request;
 mod search;

@@ -76,6 +76,8 @@ pub enum ViewRequest {
     /// Sends the formula being edited, along with character offsets, so that it can be updated after cells
     /// have moved. The reply is `draft`.
     Draft { sheet: String, text: String, marks: [usize; 3] },
+    /// Requests a sheet's values from this row on, for offline use. The reply is `download`.
+    Download { sheet: String, row: usize },
     /// Queries a table.
     Table(TableQuery),
     /// Requests a `synced` reply, which is sent once all earlier messages have been handled.

@@ -19,6 +19,7 @@ use shared::limits::{
 
 use super::charts::ChartDescriptor;
 use super::client;
+use super::download::SheetPart;
 pub use super::shown_cell::CellView;
 use super::tables::TableUpdate;
 
@@ -93,6 +94,8 @@ pub struct ViewUpdate {
     /// An opaque token that identifies the values sent to the web client so far. The client includes it in
     /// its commands.
     pub seen: Option<String>,
+    /// The reply to `download`.
+    pub download: Option<SheetPart>,
     /// The reply to `draft`.
     pub draft: Option<RebasedDraft>,
 }

@@ -30,7 +30,7 @@ use shared::resp::Value;
 use super::changes::{self, SnapshotDiff};
 use super::snapshot::{self, SnapshotSource, StoredKeys};
 use super::snapshot_edits::{SnapshotEdits, SplitContent};
-use super::three_way::TextConflict;
+use super::three_way::WriteConflict;
 use super::written_value::{MergedValue, RejectedValue, Rejection, WrittenValue};
 use super::{load, log_search};
 use crate::room::Context;
@@ -309,7 +309,7 @@ fn conflict_message(id: &DocumentId, mut message: serde_json::Value) -> Answer {
 }
 
 /// Returns the passages that fit in a message.
-fn reported_passages(mut conflicts: Vec<TextConflict>) -> Vec<TextConflict> {
+fn reported_passages(mut conflicts: Vec<WriteConflict>) -> Vec<WriteConflict> {
     let mut bytes_left = REPORTED_BYTES_MAX;
     conflicts.retain(|conflict| {
         let Some(rest) = bytes_left.checked_sub(conflict.bytes()) else { return false };

@@ -14,7 +14,7 @@ use shared::resp::Value;
 use super::bases::{Bases, Snapshots};
 use super::changes::{self, Hunk, SnapshotDiff};
 use super::inferred_base::BareWrite;
-use super::three_way::{self, Merged, TextConflict};
+use super::three_way::{self, Merged, WriteConflict};
 use super::{load, snapshot};
 use crate::room::writes::WriteRevisions;
 use crate::store::export;
@@ -57,7 +57,7 @@ pub(super) struct MergedValue {
     /// The changes from the overwritten snapshot to the next one, in order.
     pub(super) changes: [SnapshotDiff; 2],
     /// The passages that the value and other users may both have changed.
-    pub(super) conflicts: Vec<TextConflict>,
+    pub(super) conflicts: Vec<WriteConflict>,
 }
 
 /// A rejected value.
@@ -155,7 +155,9 @@ impl WrittenValue {
         if document.visible().to_string() != current.text {
             return Err(Rejection::NotPlainText);
         }
-        let edits = self.edit(&mut document, &text, &hunks, text.len() > current.text.len())?;
+        let mut edits = self.edit(&mut document, &text, &hunks, text.len() > current.text.len())?;
+        let marks = document.add_conflicts(three_way::mark(&text, &conflicts));
+        edits.extend(marks.map_err(|_| Rejection::Corrupt)?.map(Bytes::from));
         let revision = document.document().revision().map_err(|_| Rejection::Corrupt)?;
 
         let typed = SnapshotDiff {
@@ -279,6 +281,10 @@ mod tests {
         ana.splice(0, 3, "250", 0).unwrap();
         let value = WrittenValue { content: content(Some(&ana)), ..value };
         assert_eq!(apply_value(&mut ana, value), "250 175 euros");
+
+        let conflict = ana.conflicts().remove(0);
+        let versions = [0, 1].map(|version| ana.conflict_version(&conflict.id, version).unwrap());
+        assert_eq!(versions, [[(0..7, "250".into())], [(0..7, "175".into())]]);
     }
 
     #[test]

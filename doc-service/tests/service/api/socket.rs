@@ -2,7 +2,7 @@
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::testing::{Service, wait};
+use rustidocs_runtime::testing::{Cluster, Service, wait};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use serde_json::{Value, json};
 use shared::protocol::Message;
@@ -14,6 +14,7 @@ use super::events::{create, receive, receive_any};
 use super::{etag, read, setup, values, write};
 use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
+use crate::support::team::new_object_store;
 use crate::support::ws::Ws;
 
 /// A client that has received the document's content.
@@ -261,8 +262,11 @@ async fn edits_are_applied_even_if_the_client_leaves_without_waiting() {
 /// A user's keystrokes overtake many of these writes, so their revisions are not in the log's order.
 #[tokio::test(flavor = "multi_thread")]
 async fn revision_of_a_result_is_a_base_on_another_service_while_a_user_types() {
-    let stage = ServiceFixture::rustidocs();
-    let other = start_service_on(&stage.cluster, &[]);
+    // Without a history, a base that is older than the last snapshot is unknown to other services.
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let objects = new_object_store(cluster.dir().path());
+    let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
+    let other = start_service_on(&stage.cluster, &["--objects", &objects]);
     create(&stage.service, json!({ "kind": "text", "id": "notes", "content": "|" }));
     let mut revision = json!(etag(&read(&other, "notes/content")).trim_matches('"'));
     let mut ana = Ws::join(&stage.address(), "notes").await;

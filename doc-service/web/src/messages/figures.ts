@@ -13,7 +13,6 @@ export const figures = {
   sending: tr('Uploading…'),
   tooLarge: tr('This image is too large. The limit is 10 MB and 50 megapixels.'),
   notInserted: tr('Nothing was inserted because this document can’t be edited right now.'),
-  duplicated: tr('Simultaneous edits may have duplicated a table row or column. Check the table.'),
   properties: tr('Properties'),
   noDiagram: tr('Couldn’t draw the diagram. Check your connection and reload the page.'),
   contents: tr('Table of contents'),

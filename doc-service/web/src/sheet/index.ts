@@ -3,7 +3,8 @@
 // - `page.ts`: connects the parts, and applies the service's updates. `keyboard.ts`: keys and shortcuts.
 // - `model.ts`: client-side state. `names.ts`: addresses such as B12. `protocol.ts`: the messages.
 // - `tabs.ts`: sheet tabs. `status.ts`: the status line.
-// - `sync/`: the connection, loading cells, buffered input, unsaved commands and the offline copy.
+// - `sync/`: the connection, loading cells, buffered input and unsaved commands.
+// - `offline/`: stands in for the service while there is no connection.
 // - `grid/`: draws the visible cells and selections, and handles navigation and the pointer.
 // - `formula/`: the cell editor, the formula bar, formula help and reference highlighting.
 // - `tools/`: the toolbar, the cell menu, the clipboard, search and printing.

@@ -127,6 +127,7 @@ export class SheetKeyboard {
     } else if (key === 'F2') this.page.input.edit(null)
     else if (key === 'F6') this.page.focusNameBox()
     else if (key === 'Escape' && actions.isPainting) actions.setPainter(null)
+    else if (key === 'Escape' && model.copied?.isCut === false) this.page.copying.hideCopyOutline()
     else if (key === 'Escape') this.page.leaveGrid()
     else if (key === 'Delete' || key === 'Backspace') actions.clear()
     else if (key === 'ContextMenu' || (key === 'F10' && shiftKey)) actions.openMenuAtCell()

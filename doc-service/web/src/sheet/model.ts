@@ -15,13 +15,22 @@ import type {
   Tab,
   ViewportData,
 } from './protocol'
-import type { Cell, CellPosition, Command, Range, Update } from './sync/requests'
+import { type Cell, type CellPosition, type Command, inputsOf, type Range, type Update } from './sync/requests'
 
 /** A selection: the active cell and the opposite corner. */
 export interface Selection {
   active: CellPosition
   extent: CellPosition
+  /** The range that stays selected while Tab and Enter move the active cell through it. */
+  within?: Selection | undefined
 }
+
+/** A cell in the grid. `isOld` is set offline, if the workbook has changed since the cell was loaded. */
+export type ShownCell = CellView & { isOld?: boolean }
+
+/** True if a cell may show the result of a formula. A spilled value has no input of its own. */
+export const isCalculated = ({ text, typed, long }: Partial<CellView>): boolean =>
+  typed === undefined ? long === true : typed.startsWith('=') || (typed === '' && text !== undefined)
 
 /** First and last row, first and last column. */
 export interface Rectangle {
@@ -80,15 +89,22 @@ export class Model {
   filter: FilterView | null = null
   /** Preview of the current drag. */
   preview: Preview = {}
+  /** The cells that were copied or cut, while they have an outline. */
+  copied: { sheet: string; cells: Selection; isCut: boolean } | undefined
+  /** True if cells show their formulas instead of the results. */
+  showsFormulas = false
+  /** True if there are offline edits, which no formula has taken into account yet. */
+  hasQueuedEdits = false
   /** The latest active cell data from the service. */
   private content: Update['content']
   /** Keyed by `row * SHEET_COLS_MAX + column`. */
-  private cells = new Map<number, CellView>()
+  private cells = new Map<number, ShownCell>()
 
   /** Applies an update to cells, rows, columns and collaborators. */
   applyUpdate(update: Update): void {
     this.tabs = update.sheets ?? this.tabs
     this.names = update.names ?? this.names
+    if ((update.layout_id ?? this.layout) !== this.layout) this.copied = undefined
     this.layout = update.layout_id ?? this.layout
     this.used = update.used ?? this.used
     this.people = update.people ?? this.people
@@ -114,15 +130,25 @@ export class Model {
   }
 
   /** Shows a cell optimistically until the service updates it. */
-  put(cell: CellView): void {
+  put(cell: ShownCell): void {
     const key = cell.at[0] * SHEET_COLS_MAX + cell.at[1]
     if ([cell.text, cell.typed, cell.long, cell.fill, cell.borders].every(part => part === undefined)) this.cells.delete(key)
     else this.cells.set(key, cell)
   }
 
   /** A visible cell's displayed content. */
-  cell(row: number, col: number): CellView | undefined {
+  cell(row: number, col: number): ShownCell | undefined {
     return this.cells.get(row * SHEET_COLS_MAX + col)
+  }
+
+  /** True if a cell shows a result that may be out of date. */
+  isStale(cell: ShownCell | undefined): boolean {
+    return cell !== undefined && (this.hasQueuedEdits || cell.isOld === true) && isCalculated(cell)
+  }
+
+  /** The cells that commands apply to. The active cell may be anywhere inside them. */
+  get selectedCells(): Selection {
+    return this.selection.within ?? this.selection
   }
 
   /** Selects cells. Their details have not arrived from the service yet. */
@@ -139,7 +165,7 @@ export class Model {
 
   /** Ids of the additional selected ranges. */
   moreRanges(): Range[] {
-    return this.more.map(({ active, extent }) => [this.name(active), this.name(extent)])
+    return this.more.map(selection => this.rangeOf(selection))
   }
 
   /** The active cell data from the service, unless it is stale. */
@@ -166,9 +192,10 @@ export class Model {
     if (!hasIds(this.activeCell)) return null
     const { active } = this.selection
     for (const command of unanswered.toReversed()) {
-      if (command.do !== 'type' && !KEEPING.has(command.do)) return null
-      if (command.do === 'type' && command.sheet === this.view.sheet && String(this.position(command.cell)) === String(active))
-        return command.text
+      const inputs = inputsOf(command)
+      if (inputs.length === 0 && !KEEPING.has(command.do)) return null
+      const input = inputs.findLast(([cell]) => String(cell) === String(this.activeCell))
+      if (input !== undefined && command.sheet === this.view.sheet) return input[1]
     }
     const { text = '', typed = text, long = false } = this.cell(...active) ?? {}
     return this.isLoaded(active) && !long ? typed : (this.activeContent?.text ?? null)
@@ -199,7 +226,7 @@ export class Model {
 
   /** The selection, expanded to fully cover merged cells. */
   selected(): Rectangle {
-    return this.merges.expand(rectangle(this.selection))
+    return this.merges.expand(rectangle(this.selectedCells))
   }
 
   /** The selection, or the first cell of the merged range that contains it. */
@@ -210,7 +237,7 @@ export class Model {
     } = selection
     const range = this.merges.at(active)
     const isInside = range !== undefined && row >= range.top && row <= range.bottom && col >= range.left && col <= range.right
-    return isInside ? { active: [range.top, range.left], extent: [range.top, range.left] } : selection
+    return isInside ? { ...selection, active: [range.top, range.left], extent: [range.top, range.left] } : selection
   }
 
   /** True if a cell is in the loaded rectangle or its frozen panes. Nothing is known about any other cell. */
@@ -232,12 +259,16 @@ export class Model {
 
   /** The selected range, by id. */
   range(): Range {
-    return [this.name(this.selection.active), this.name(this.selection.extent)]
+    return this.rangeOf(this.selectedCells)
+  }
+
+  rangeOf({ active, extent }: Selection): Range {
+    return [this.name(active), this.name(extent)]
   }
 
   /** True if entire rows or columns are selected. */
   isWhole(axis: 'rows' | 'cols'): boolean {
-    const { top, bottom, left, right } = rectangle(this.selection)
+    const { top, bottom, left, right } = rectangle(this.selectedCells)
     return axis === 'rows' ? right - left + 1 === this.cols.count : bottom - top + 1 === this.rows.count
   }
 }

@@ -12,25 +12,27 @@ import { menuButton } from '../ui/menu'
 import { Notice } from '../ui/notice'
 import { heldText, runInOrder } from '../ui/type-ahead'
 import { Charts, darkness } from './data/charts'
-import { ConflictBar } from './data/conflicts'
+import { SheetConflicts } from './data/conflicts'
 import { nameBox } from './data/name-box'
 import { Tables } from './data/tables'
+import { listen } from './events'
+import { completeEntry } from './formula/completion'
 import { Editor, type Step, type Target } from './formula/editor'
 import { CellInput } from './formula/input'
 import { References } from './formula/references'
 import { Grid } from './grid/grid'
-import { next, TabRun } from './grid/keys'
+import { afterEntry, TabRun } from './grid/keys'
 import { follow } from './grid/pointer'
 import { SheetKeyboard } from './keyboard'
 import { Model, type Selection } from './model'
 import { cellName } from './names'
+import { type CopiedValues, OfflineSheet } from './offline'
 import type { NoticeView } from './protocol'
 import { resetSummary, showUsers, summarize } from './status'
 import { SheetConnection } from './sync/connection'
-import { SheetCopy } from './sync/copy'
 import { CellLoader } from './sync/loader'
 import { isMoving, PendingRequests } from './sync/pending-requests'
-import type { CellPosition, Command, SheetRequest, Update } from './sync/requests'
+import { type CellPosition, type Command, inputsOf, type SheetRequest, type Update } from './sync/requests'
 import { Tabs } from './tabs'
 import { SheetActions } from './tools/actions'
 import { CellTools } from './tools/cell-tools'
@@ -55,10 +57,10 @@ export class SheetPage {
   private readonly tabRun = new TabRun()
   private readonly charts: Charts
   private readonly connection: SheetConnection
-  private readonly copy: SheetCopy
+  private readonly offline: OfflineSheet
   private readonly tabs: Tabs
   private readonly nameBox = nameBox(this.model, {
-    cell: at => this.select({ active: at, extent: at }, true),
+    select: selection => this.select(selection, true),
     name: name => this.cellTools.goTo(name),
     focus: () => {
       this.editor.enter()
@@ -88,8 +90,11 @@ export class SheetPage {
   private readonly copying = new ClipboardController({
     model: this.model,
     answers: this.answers,
+    grid: () => this.grid,
+    offline: () => this.offline,
+    isOpen: () => this.connection.isOpen,
     request: question => this.connection.request(question),
-    dispatch: command => this.dispatch(command),
+    dispatch: (command, copied) => this.dispatch(command, copied),
     notify: this.notify,
   })
 
@@ -113,7 +118,7 @@ export class SheetPage {
     },
   })
 
-  private readonly conflicts = new ConflictBar({
+  private readonly conflicts = new SheetConflicts({
     goTo: name => this.inGrid(() => this.request({ do: 'go', name })),
     resolve: (conflicts, keep) => this.inGrid(() => this.dispatch({ do: 'resolve_conflicts', conflicts, keep })),
   })
@@ -131,11 +136,18 @@ export class SheetPage {
     private readonly session: Session,
     copy: OpenCopy,
   ) {
-    this.copy = new SheetCopy(copy, this.model)
+    this.offline = new OfflineSheet(copy, {
+      model: this.model,
+      connection: () => this.connection,
+      show: update => this.showOffline(update),
+      reload: () => this.loader.reload(),
+      notify: this.notify,
+    })
     this.editor = new Editor({
       enter: (target, text) => this.input.enter(target, text),
       enterInto: (target, range, text) => this.input.enterInto(target, range, text),
       onEnd: (target, step, key) => this.onEnd(target, step, key),
+      complete: ({ at: [row, col] }, typed) => completeEntry(typed, row, other => this.offline.entry([other, col])),
       needsContent: () => this.input.withContent(),
       onResize: () => this.input.placeEditor(),
       caretMoved: () => this.connection.isOpen && this.input.followEditor({ layout_id: this.model.layout }),
@@ -149,7 +161,9 @@ export class SheetPage {
       this.charts.place()
     })
     this.references = new References(this.editor, this.model, this.grid)
-    this.loader = new CellLoader(this.model, this.grid, request => this.connection.request(request))
+    this.loader = new CellLoader(this.model, this.grid, request =>
+      this.connection.isOpen ? this.connection.request(request) : this.offline.answer(request),
+    )
     this.input = new CellInput({
       model: this.model,
       grid: this.grid,
@@ -157,7 +171,8 @@ export class SheetPage {
       references: this.references,
       answers: this.answers,
       connection: () => this.connection,
-      seen: () => this.seen,
+      seen: at => (this.connection.isOpen ? this.seen : this.offline.seen(at)),
+      hideCopyOutline: () => this.copying.hideCopyOutline(),
       canWrite: () => this.canWrite,
       dispatch: command => this.dispatch(command),
       request: request => this.request(request),
@@ -243,8 +258,9 @@ export class SheetPage {
     ]
     root.append(...this.parts)
     this.connection = new SheetConnection(document, session, copy, {
-      update: update => this.applyUpdate(update),
+      update: update => this.receive(update),
       onConnect: () => {
+        this.model.hasQueuedEdits = false
         // Filter conditions depend on the user's locale.
         this.sendUser()
         this.tables.restore(question => this.connection.request(question))
@@ -253,7 +269,7 @@ export class SheetPage {
       },
       onClose: () => this.onDisconnect(),
       onLost: () => this.notify(messages.grid.lost),
-      onWaiting: command => this.input.showInput(command),
+      onRestored: () => this.loader.reload(),
       describe: command => this.input.describe(command),
     })
     root.append(this.connection.journal.banner)
@@ -272,7 +288,7 @@ export class SheetPage {
         lines: this.tables,
       }),
       keyboard.listen(),
-      this.listen(),
+      listen(root, { focus: () => this.focus(), print: () => void this.copying.print(), onThemeChange: () => this.sendUser() }),
     ]
     this.nameBox.value = cellName(this.model.selection.active)
   }
@@ -286,6 +302,7 @@ export class SheetPage {
     this.editor.enter()
     this.stops.forEach(stop => stop())
     this.connection.close()
+    this.offline.onDisconnect()
     this.parts.forEach(part => part.remove())
   }
 
@@ -293,7 +310,9 @@ export class SheetPage {
 
   private onDisconnect(): void {
     this.answers.onClose()
+    this.offline.onDisconnect()
     this.model.dropUnloadedContent()
+    this.loader.reload()
     this.showContent()
     resetSummary(this.session, this.model)
   }
@@ -311,16 +330,27 @@ export class SheetPage {
     })
   }
 
-  private applyUpdate(received: Update): void {
+  private receive(received: Update): void {
     const update = this.loader.withoutOtherSheets(received)
+    this.offline.applyUpdate(update)
+    this.applyUpdate(update)
+  }
+
+  private showOffline(update: Update): void {
+    const { pendingCommands } = this.connection
+    this.model.hasQueuedEdits = pendingCommands.some(command => inputsOf(command).length > 0)
+    this.applyUpdate(update)
+    pendingCommands.forEach(command => this.input.showInput(command))
+  }
+
+  private applyUpdate(update: Update): void {
     const before = this.model.view
-    const selected = this.model.range()
+    const selected = this.model.rangeOf(this.model.selection)
     const [active] = selected
     const mayShift = update.view === undefined ? update.sizes !== undefined : update.view.sheet === before.sheet
     const restoreViewport = mayShift && !this.answers.isWaiting ? this.grid.anchor() : undefined
     this.model.applyUpdate(update)
     restoreViewport?.()
-    this.copy.applyUpdate(update)
     this.seen = update.seen ?? this.seen
     this.conflicts.show(update.conflicts, update.write)
     // The selection stays put after the user's own command.
@@ -331,7 +361,8 @@ export class SheetPage {
     this.input.followEditor(update)
     this.cellTools.applyUpdate(update)
     if (update.view !== undefined && update.view.sheet !== before.sheet) this.onSheetChange(before.sheet)
-    else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.sendSelection()
+    else if (update.view !== undefined && String(active) !== String(this.model.name(this.model.selection.active)))
+      this.sendSelection()
     if (update.select !== undefined && this.editor.expectsReference) {
       this.pick({ active: update.select[0], extent: update.select[1] }, true)
     } else if (update.select !== undefined) {
@@ -430,11 +461,11 @@ export class SheetPage {
 
   // Outgoing messages
 
-  private dispatch(command: Command): boolean {
+  private dispatch(command: Command, copied?: CopiedValues): boolean {
     if (!this.canWrite) return false
-    const isTaken = this.connection.dispatch({ seen: this.seen, ...command })
-    if (!isTaken) this.notify(messages.grid.notOffline)
-    else if (isMoving(command)) this.answers.wait()
+    const seenCommand = { seen: this.seen, ...command }
+    const isTaken = this.connection.isOpen ? this.connection.dispatch(seenCommand) : this.offline.dispatch(seenCommand, copied)
+    if (isTaken && isMoving(command)) this.answers.wait()
     this.lastCommand = this.connection.last
     this.notice.removeAction()
     this.showContent()
@@ -443,8 +474,8 @@ export class SheetPage {
 
   /** Sends a request whose response moves the selection or focus. Buffers input until then. */
   private request(question: SheetRequest, first?: () => void): void {
-    if (!this.connection.isOpen) return this.notify(messages.grid.notOffline)
-    this.connection.request(question)
+    if (this.connection.isOpen) this.connection.request(question)
+    else if (!this.offline.answer(question)) return this.notify(messages.grid.notOffline)
     this.answers.wait(first)
   }
 
@@ -475,7 +506,7 @@ export class SheetPage {
 
   private sendSelection(): void {
     const { sheet } = this.model.view
-    if (sheet !== '') this.connection.request({ do: 'select', sheet, range: this.model.range() })
+    if (sheet !== '') this.connection.request({ do: 'select', sheet, range: this.model.rangeOf(this.model.selection) })
   }
 
   // The selection
@@ -525,17 +556,17 @@ export class SheetPage {
     })
   }
 
-  private onEnd({ sheet, at: from }: Target, step: Step, key: string): void {
+  private onEnd({ sheet, at: from }: Target, way: Step, key: string): void {
     const isHome = sheet === this.model.view.sheet
     this.references.show()
     this.showContent()
     // On a phone, keep the keyboard open for the next cell.
-    this.grid.hasKeyboard ||= step !== null
+    this.grid.hasKeyboard ||= way !== null
     this.grid.focus()
-    if (isHome && step === null) return
+    if (isHome && way === null) return
     this.show(sheet, () => {
-      const to = step === null ? from : next(this.model, from, step)
-      this.select(this.tabRun.after(key, from, this.model.displayedSelection({ active: to, extent: to })), true)
+      const staysInRange = isHome && (key === 'Enter' || key === 'Tab')
+      this.select(this.tabRun.after(key, from, afterEntry(this.model, from, way, staysInRange)), true)
     })
   }
 
@@ -565,19 +596,5 @@ export class SheetPage {
       focusNameBox: () => this.nameBox.focus(),
       leaveGrid: () => this.tabs.element.querySelector<HTMLElement>('[tabindex="0"]')?.focus(),
     })
-  }
-
-  /** Handles requests for focus and printing, and theme changes. Returns a function that stops listening. */
-  private listen(): () => void {
-    const listeners = new AbortController()
-    const { signal } = listeners
-    const onPrint = (event: Event): void => {
-      event.preventDefault()
-      void this.copying.print()
-    }
-    this.root.addEventListener('writing', () => this.focus(), { signal })
-    this.root.addEventListener('printing', onPrint, { signal })
-    darkness.addEventListener('change', () => this.sendUser(), { signal })
-    return () => listeners.abort()
   }
 }

@@ -1,5 +1,7 @@
 // Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.
 
+export type ActionKind = "cut" | "sort" | "remove_records" | "move" | "insert" | "delete" | "merge" | "format" | "note" | "clear" | "formula" | "chart_or_rule" | "table" | "undo" | "edit";
+
 export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, calculation: CalcStatus, };
 
 export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ValidationView, };
@@ -111,7 +113,7 @@ export type Condition = { "values": Array<string> }
   | { "less": number }
   | { "between": [number, number] } | "empty" | "filled";
 
-export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, moved: Axis | null, lost: AuthoredValue, current: AuthoredValue, can_keep_both: boolean, };
+export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, moved: Axis | null, actions: Array<ActionKind>, lost: AuthoredValue, current: AuthoredValue, can_keep_both: boolean, };
 
 export type ConflictSide = "current" | "lost" | "both";
 
@@ -140,7 +142,8 @@ export type Gesture = { "do": "undo" }
   | { "do": "indent", range: RangeRef, increase: boolean, }
   | { "do": "freeze_panes", cell: CellRef, }
   | { "do": "fill", range: RangeRef, axis: Axis, }
-  | { "do": "type_into", range: RangeRef, text: string, }
+  | { "do": "type_into", range: RangeRef, text: string, cell?: CellRef, }
+  | { "do": "enter_cells", cells: Array<[CellRef, string]>, }
   | { "do": "auto_sum", range: RangeRef, }
   | { "do": "autofill_down", from: RangeRef, }
   | { "do": "insert_after", range: RangeRef, axis: Axis, }
@@ -184,6 +187,8 @@ export type SheetChange = { "hidden": boolean }
   | { "iterates": boolean }
   | { "page": PageSetup };
 
+export type SheetPart = { view: ViewportData, next?: number, sizes?: Sizes, used: [number, number], layout_id: number, seen: string, is_calculated: boolean, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+
 export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
@@ -226,9 +231,10 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "find", back: boolean, here: boolean, find: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
   | { "do": "go", name: string, }
   | { "do": "draft", sheet: string, text: string, marks: [number, number, number], }
+  | { "do": "download", sheet: string, row: number, }
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, download?: SheetPart, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
 
 export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<CellView>, merges?: Array<[number, number, number, number]>, };

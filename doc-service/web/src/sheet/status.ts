@@ -13,7 +13,8 @@ export function summarize(session: Session, model: Model, summary?: Summary): vo
   // The sum would cover only the last range.
   if (model.more.length > 0) return session.report({ summary: '' })
   if (top === bottom && left === right) {
-    return session.report({ summary: explain(model.cell(top, left) ?? {}) })
+    const cell = model.cell(top, left)
+    return session.report({ summary: model.isStale(cell) ? messages.grid.stale : explain(cell ?? {}) })
   }
   if (summary === undefined) return
   const { sum, average, count } = summary

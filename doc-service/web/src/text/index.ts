@@ -5,6 +5,7 @@
 // - `commands/`: formatting, lists and tables. `repair/`: fixes markup after concurrent edits.
 // - `preview/`: the live preview, the reading view and printing.
 // - `embeds/`: images, spreadsheet ranges and charts. `links/`: links between documents.
+// - `conflicts/`: finds text that a merge has garbled. `annotations.ts`: the records stored with a text.
 // - `sync/`: the connection and unsaved edits. `foreign/`: content that other applications wrote.
 
 import { ensureSyntaxTree } from '@codemirror/language'
@@ -18,6 +19,7 @@ import { readOnlyMessage, type Session } from '../session'
 import { h } from '../ui/dom'
 import { clipboard } from './editor/clipboard'
 import { enableComments } from './editor/comments'
+import { TextConflicts } from './editor/conflicts'
 import { summary } from './editor/count'
 import { Editor } from './editor/editor'
 import { isForeign } from './foreign/foreign'
@@ -107,6 +109,7 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
 class TextPage {
   private readonly editor: Editor
   private readonly panes: Panes
+  private readonly conflicts: TextConflicts
   private recount: ReturnType<typeof setTimeout> | undefined
 
   constructor(
@@ -135,6 +138,8 @@ class TextPage {
     this.editor.view.dispatch({ effects: StateEffect.appendConfig.of(pasting) })
     this.panes = new Panes(root, this.editor, session.canWrite)
     enableComments(this.editor.view, connection.doc.getText(CONTENT), () => this.panes.showEditor())
+    this.conflicts = new TextConflicts(this.editor, connection.doc.getText(CONTENT), () => this.panes.showEditor())
+    root.append(this.conflicts.bar.element)
     if (session.role === 'comment') this.panes.showEditor()
     // Anything typed after the connection closes would be lost.
     connection.provider.on('closed', () => this.editor.setCanWrite(false))
@@ -147,10 +152,11 @@ class TextPage {
     this.editor.view.focus()
   }
 
-  /** Refreshes the counts and the preview. */
+  /** Refreshes the counts, the preview and the conflicts. */
   update(): void {
     this.count()
     this.panes.update()
+    this.conflicts.refresh()
   }
 
   /** Counts the words. A long document is parsed in several steps first. */
@@ -175,6 +181,7 @@ class TextPage {
     review.subject = undefined
     clearTimeout(this.recount)
     this.panes.close()
+    this.conflicts.bar.element.remove()
     this.editor.figures.close()
     this.editor.view.destroy()
   }

@@ -336,6 +336,22 @@ impl Document {
         self.merge(decoded)
     }
 
+    /// Discards the deleted content that [`DocumentOptions::keep_deleted`] has retained so far.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
+    pub fn discard_deleted(&mut self) -> Result<(), EnginePanic> {
+        self.ensure_usable()?;
+        engine::transact(&self.doc, engine::LOCAL, |txn| txn.gc(None)).inspect_err(|_| self.broken = true)
+    }
+
+    /// Returns the first edit and the length of each deleted range.
+    pub(crate) fn deleted_ranges(&self) -> Result<Vec<(Id, u32)>, EnginePanic> {
+        let ranges = self.read(engine::deletions)?.into_iter();
+        Ok(ranges.map(|(client, clock, end)| (Id { client, clock }, end - clock)).collect())
+    }
+
     /// Returns the id of the next local edit.
     pub(crate) fn next_id(&self) -> Id {
         Id { client: self.client(), clock: self.clock(self.client()) }

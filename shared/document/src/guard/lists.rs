@@ -8,6 +8,7 @@ use shared::protocol::state_vector::ClientId;
 
 use super::structure::{RollbackState, Structure};
 use crate::DocumentKind;
+use crate::roots::ANNOTATIONS;
 use crate::update::content::ItemContent;
 use crate::update::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
 use crate::update::{UpdateLimits, UpdateValidationError};
@@ -43,8 +44,15 @@ impl<'a> Lists<'a> {
         Ok(Lists { update, structure, named })
     }
 
-    /// Returns the names of the root types.
+    /// Returns the names of the root types that hold content.
     pub(crate) fn roots(&self) -> BTreeSet<&'a str> {
+        let mut roots = self.all_roots();
+        roots.remove(ANNOTATIONS);
+        roots
+    }
+
+    /// Returns the names of all root types.
+    pub(crate) fn all_roots(&self) -> BTreeSet<&'a str> {
         let root =
             |(parent, _): &(Parent<'a>, _)| if let Parent::Root(name) = parent { Some(*name) } else { None };
         self.named.iter().filter_map(root).collect()

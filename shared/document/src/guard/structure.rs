@@ -20,7 +20,7 @@ use shared::protocol::state_vector::{ClientId, StateVector};
 
 use super::order::{Order, OrderEntry, OrderRejection};
 use crate::DocumentKind;
-use crate::roots::{CONTENT, OF_SHEET};
+use crate::roots::{ANNOTATIONS, CONTENT, OF_SHEET};
 use crate::update::UpdateValidationError;
 use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSPECIFIED, XML_TEXT};
 use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
@@ -41,12 +41,21 @@ struct List {
     /// True if the list is part of a spreadsheet, which is read through the merge engine. In that case, each
     /// type can only hold content that matches its kind.
     in_sheet: bool,
+    /// True if the list holds the values of a key in [`ANNOTATIONS`].
+    is_annotation: bool,
     /// True if the content has been discarded. It may have been a shared type.
     forgotten: bool,
 }
 
-const NO_LIST: List =
-    List { hash: 0, depth: 0, keyed: false, kind: UNSPECIFIED, in_sheet: false, forgotten: true };
+const NO_LIST: List = List {
+    hash: 0,
+    depth: 0,
+    keyed: false,
+    kind: UNSPECIFIED,
+    in_sheet: false,
+    is_annotation: false,
+    forgotten: true,
+};
 
 /// The reason a block cannot be assigned to a list.
 enum PlacementError {
@@ -92,7 +101,7 @@ pub(super) struct Structure {
     kind: DocumentKind,
     /// Hash of the list holding a text document's characters.
     text: u64,
-    /// Number of blocks that are neither characters in `content` nor in a spreadsheet's maps.
+    /// Number of blocks that are not characters in `content`, annotations or in a spreadsheet's maps.
     pub(super) extra_blocks: usize,
 }
 
@@ -367,8 +376,13 @@ impl Structure {
         {
             before.exceptions.in_text.insert(block.id);
         }
-        self.extra_blocks +=
-            usize::from(!(content == ItemContent::Deleted || in_text && content == ItemContent::Text));
+        let is_usual = match content {
+            ItemContent::Deleted => true,
+            ItemContent::Text => in_text,
+            ItemContent::Values => list.is_annotation,
+            _ => false,
+        };
+        self.extra_blocks += usize::from(!is_usual);
     }
 
     fn list_between(&self, left: Option<Id>, right: Option<Id>) -> Result<List, PlacementError> {
@@ -390,6 +404,7 @@ impl Structure {
             keyed: key.is_some(),
             kind: UNSPECIFIED,
             in_sheet: self.kind == DocumentKind::Sheet && OF_SHEET.contains(&name),
+            is_annotation: name == ANNOTATIONS && key.is_some(),
             forgotten: false,
         }
     }
@@ -398,7 +413,15 @@ impl Structure {
         match self.types.get(&id) {
             Some(&NestedType { depth, kind, in_sheet }) => {
                 let hash = self.hash((id, key));
-                Ok(List { hash, depth, keyed: key.is_some(), kind, in_sheet, forgotten: false })
+                Ok(List {
+                    hash,
+                    depth,
+                    keyed: key.is_some(),
+                    kind,
+                    in_sheet,
+                    is_annotation: false,
+                    forgotten: false,
+                })
             }
             None if self.containing_list(id).forgotten => Ok(NO_LIST),
             None => Err(PlacementError::Strange),

@@ -355,6 +355,20 @@ impl TextDocument {
         self.document.read(|txn| Anchor::at(&self.content, txn, unit, side))
     }
 
+    /// Creates the anchors of a range that does not grow when a user types next to it.
+    pub(super) fn range_anchors(&self, range: Range<usize>) -> Result<[Anchor; 2], EnginePanic> {
+        Ok([self.anchor(range.start, AnchorSide::After)?, self.anchor(range.end, AnchorSide::Before)?])
+    }
+
+    /// Makes an edit that leaves the text unchanged.
+    pub(super) fn annotate<T>(
+        &mut self,
+        edit: impl FnOnce(&mut Document) -> Result<T, EnginePanic>,
+    ) -> Result<T, EnginePanic> {
+        let outcome = edit(&mut self.document);
+        self.check_outcome(outcome)
+    }
+
     /// Returns the current position of an anchor, or `None` if the anchor is not in this text or refers to an
     /// edit that has not been received yet.
     pub fn position(&self, anchor: &Anchor) -> Option<usize> {

@@ -9,17 +9,22 @@
 //! - [`contents`]: converts a document from any Yjs application to text or JSON.
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
+//! - [`conflicts`]: places where concurrent edits have garbled the text. `moved`: anchors that follow a cut.
+//!   `annotations`: stores both.
 //! - `authorship`: which client inserted a character, and which edits it had received at the time.
 //! - `observer`: converts changes reported by the merge engine to deltas.
 //! - `long_text` (feature `testing`): generates a long multi-author document.
 
 pub mod anchor;
+mod annotations;
 mod authorship;
+pub mod conflicts;
 pub mod contents;
 pub mod delta;
 mod document;
 #[cfg(feature = "testing")]
 pub mod long_text;
+mod moved;
 mod observer;
 
 pub mod visible;

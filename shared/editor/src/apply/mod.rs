@@ -65,7 +65,9 @@ pub fn apply(
 
     // For a script, one command is one undo step. Half of a resolved conflict would be a wrong total.
     let is_one_step = matches!(operation, Operation::SetValues { .. } | Operation::ResolveConflicts { .. });
+    document.begin_action();
     let mut outcome = Execution { document, values, user, sheet }.run(operation)?;
+    document.end_action(&mut outcome.edit).map_err(EditError::from)?;
 
     // Publish the command as one update, so peers never edit on top of an intermediate state, such as a new
     // row that is not yet part of its table.
@@ -240,7 +242,8 @@ impl Execution<'_> {
 
             // Content
             Gesture::Fill { range, axis } => SheetAction::Fill(scope.range(&range)?, axis),
-            Gesture::TypeInto { range, text } => return self.type_into(&range, &text),
+            Gesture::TypeInto { range, text, cell } => return self.type_into(&range, &text, cell.as_ref()),
+            Gesture::EnterCells { cells } => return self.enter_cells(&cells),
             Gesture::AutoSum { range } => return self.auto_sum(&range),
             Gesture::AutofillDown { from } => return self.autofill_down(&from),
             Gesture::NameCells { range, name } => {

@@ -8,7 +8,9 @@ use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, ChartKind, EditError, PasteMode, Position, Selection, formula,
 };
 use shared::error_code::ErrorCode;
-use shared::limits::{CHART_SERIES_MAX, FITTED_COLS_MAX, FROZEN_LINES_MAX, SHEET_CELLS_MAX};
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, CHART_SERIES_MAX, FITTED_COLS_MAX, FROZEN_LINES_MAX, SHEET_CELLS_MAX,
+};
 
 use super::{CommandResult, Execution, with_new_sheet};
 use crate::command::ChartUpdate;
@@ -46,14 +48,19 @@ impl Execution<'_> {
         Ok(outcome)
     }
 
-    pub(super) fn type_into(&mut self, range: &RangeRef, text: &str) -> CommandResult {
+    pub(super) fn type_into(
+        &mut self,
+        range: &RangeRef,
+        text: &str,
+        cell: Option<&CellRef>,
+    ) -> CommandResult {
         let scope = self.scope()?;
         let selection = scope.selection(range)?;
-        let Selection { active, .. } = selection;
+        let active = cell.map_or(Ok(selection.active), |cell| scope.cell(cell))?;
         let range = selection.range();
         self.user.bounds.check_repeated_input(range, text)?;
 
-        let text = scope.sheet.as_typed_in(active, text);
+        let text = scope.workbook.as_typed_in(scope.sheet, active, text);
         let is_formula = text.trim_start().starts_with('=');
         let rows = scope.sheet.rows().unfiltered_positions(range.first_row..range.last_row + 1);
         let cells =
@@ -73,6 +80,37 @@ impl Execution<'_> {
         }
 
         let mut outcome = self.enter_inputs(&inputs)?;
+        outcome.notices.extend(notice);
+        Ok(outcome)
+    }
+
+    pub(super) fn enter_cells(&mut self, cells: &[(CellRef, String)]) -> CommandResult {
+        self.user.bounds.check_cells(cells.len())?;
+        let scope = self.scope()?;
+        let (mut inputs, mut deleted, mut notice) = (Vec::new(), Vec::new(), None);
+        for (cell, text) in cells {
+            if text.trim_start().starts_with('=') {
+                return Err(reject(ErrorCode::Invalid, "a formula must be typed into a single cell"));
+            }
+            EditError::check_limit(text.len(), CELL_TEXT_BYTES_MAX)?;
+            match scope.deleted_cell(cell) {
+                Some(_) if text.is_empty() => {}
+                Some(key) => deleted.push((key, text)),
+                None => {
+                    let at = scope.cell(cell)?;
+                    notice = notice.or(self.validate(at, text)?);
+                    inputs.push((at, text.as_str()));
+                }
+            }
+        }
+
+        let mut outcome = CommandOutcome::from(self.document.enter_delayed_inputs(&self.sheet, &inputs)?);
+        for (key, text) in deleted {
+            match self.document.enter_input_in_deleted_cell(&self.sheet, key, text)? {
+                Some(edit) => outcome.edit.extend(edit),
+                None => notice = Some(CommandNotice::Partial),
+            }
+        }
         outcome.notices.extend(notice);
         Ok(outcome)
     }

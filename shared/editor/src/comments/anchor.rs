@@ -1,7 +1,8 @@
 //! Comment anchors: a thread's target and its current location.
 //!
-//! Relative positions track text through edits, but break when the text is deleted and reinserted by undo, a
-//! version restore, or cut and paste. In that case the anchor is resolved by searching for the quoted text.
+//! Relative positions track text through edits, but break when the text is deleted and reinserted. Our
+//! editors record where they paste it. After an undo, a version restore or a move by another program, the
+//! anchor is resolved by searching for the quoted text.
 //! The web app implements the same algorithm in `doc-service/web/src/comments/anchor.ts`.
 
 use std::cell::OnceCell;
@@ -150,6 +151,9 @@ impl<'d> Locator<'d> {
 
     /// Returns an anchor's range, or `None` if the anchored text no longer exists.
     pub fn range(&self, anchor: &TextAnchor) -> Option<Range<usize>> {
+        if let Some(range) = self.document.moved_range([&anchor.start, &anchor.end]) {
+            return Some(range);
+        }
         let position =
             |end, side| self.rich.map_or_else(|| self.document.position(end), |it| it.position(end, side));
         let followed =

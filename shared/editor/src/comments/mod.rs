@@ -6,13 +6,16 @@
 //!
 //! - `anchor`: a thread's target and its current location. The test cases in `anchors.tsv` are shared with
 //!   the web app's implementation.
+//! - `cut`: makes comments follow text that is cut and pasted.
 //! - `command`: comment commands and their permission checks.
 
 mod anchor;
 mod command;
+mod cut;
 
 pub use anchor::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
 pub use command::{CommentAction, CommentCommand, CommentError, Commenter, find_mentions};
+pub use cut::CutText;
 use rustidocs_document::api::{Page, Stored, Timestamp, millis};
 use rustidocs_document::users::{AccessRole, Author};
 use serde::{Deserialize, Serialize};

@@ -32,7 +32,8 @@ impl Fixture {
     }
 
     fn lost_values(&self) -> BTreeSet<String> {
-        self.conflicts().into_iter().map(|conflict| conflict.lost.value).collect()
+        let lost_values = self.conflicts().into_iter().filter(|conflict| conflict.actions.is_empty());
+        lost_values.map(|conflict| conflict.lost.value).collect()
     }
 
     pub(super) fn resolve_all(&mut self, keep: &str) {
@@ -202,7 +203,10 @@ fn sorting_running_balances_conflicts_only_with_concurrent_edits() {
         synchronize(&mut users);
         for _ in 0..2 {
             let conflicts = users[0].fork(9, "Eve").conflicts();
-            let found = conflicts.iter().map(|it| [&it.lost.value[..], &it.lost.author, &it.current.author]);
+            let found = conflicts
+                .iter()
+                .filter(|it| it.actions.is_empty())
+                .map(|it| [&it.lost.value[..], &it.lost.author, &it.current.author]);
             assert_eq!(Vec::from_iter(found), Vec::from_iter(lost.map(|value| [value, "Ana", "Ben"])));
             // Another sort must not close the conflict.
             let by = json!([{"column": "A", "descending": true}]);

@@ -50,8 +50,11 @@ fn input_fills_the_selection_in_one_undo_step() {
 fn typed_formula_can_start_with_a_sign() {
     let mut fixture = Fixture::with_rows("+B2+C2");
     assert_eq!(fixture.input_text("A1"), "+B2+C2", "pasted text must not become a formula");
+    fixture.run(json!({"do": "define_name", "name": "tax_rate", "formula": "0.2"})).unwrap();
     for (typed, expected) in [
         ("+B2+C2", "=+B2+C2"),
+        ("+tax_rate*B2", "=+tax_rate*B2"),
+        ("+tip*B2", "+tip*B2"),
         ("-sum(B2:B4) / 2", "=-sum(B2:B4) / 2"),
         ("+49 30 1234-56", "+49 30 1234-56"),
         ("- see B2", "- see B2"),

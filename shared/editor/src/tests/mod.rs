@@ -1,5 +1,6 @@
 //! Tests the JSON command format, and behavior that used to differ between the desktop and web apps.
 
+mod actions;
 mod base;
 mod conflicts;
 mod duplicates;

@@ -3,6 +3,7 @@
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::{cases, test_seed};
 use rustidocs_sheet::Workbook;
+use rustidocs_sheet::conflict::ActionKind;
 
 use super::conflicts::synchronize;
 use super::*;
@@ -14,7 +15,7 @@ impl Fixture {
         self.run(json!({"do": "type", "cell": cell, "text": text})).unwrap();
     }
 
-    fn cut_and_paste(&mut self, from: &str, to: Value) {
+    pub(super) fn cut_and_paste(&mut self, from: &str, to: Value) {
         let text = self.run(json!({"do": "copy", "range": from, "cut": true})).unwrap().copied.unwrap().text;
         let mut paste = json!({"do": "paste", "text": text});
         paste.as_object_mut().unwrap().extend(to.as_object().unwrap().clone());
@@ -72,6 +73,17 @@ fn concurrently(
     ben: impl Fn(&mut Fixture),
     check: impl Fn(&Fixture),
 ) {
+    concurrently_with_conflicts(start, ana, ben, check, &[]);
+}
+
+/// Like [`concurrently`], but expects conflicts between these actions.
+fn concurrently_with_conflicts(
+    start: &Fixture,
+    ana: impl Fn(&mut Fixture),
+    ben: impl Fn(&mut Fixture),
+    check: impl Fn(&Fixture),
+    conflicts: &[[ActionKind; 2]],
+) {
     for ids in [[20, 21], [21, 20]] {
         let mut users = [start.fork(ids[0], "Ana"), start.fork(ids[1], "Ben")];
         ana(&mut users[0]);
@@ -80,12 +92,12 @@ fn concurrently(
         check(&users[0]);
         let merged = contents(users[0].document.workbook());
 
-        for user in &mut users {
-            user.run(json!({"do": "bold", "range": "Z1"})).unwrap();
+        for (user, cell) in users.iter_mut().zip(["Y1", "Z1"]) {
+            user.run(json!({"do": "bold", "range": cell})).unwrap();
         }
         merge(&mut users);
         assert_eq!(contents(users[0].document.workbook()), merged);
-        assert_eq!(users[0].conflicts(), []);
+        assert_eq!(Vec::from_iter(users[0].conflicts().into_iter().map(|it| it.actions)), conflicts);
     }
 }
 
@@ -210,13 +222,14 @@ fn correction_does_not_replace_a_newer_value_at_the_destination() {
         cut_prices(ana);
         ana.enter("E3", "22");
     };
-    concurrently(
+    concurrently_with_conflicts(
         &Fixture::with_rows(LIST),
         cut_and_correct,
         |ben| ben.enter("B3", "25"),
         |merged| {
             assert_eq!(merged.inputs("B3:E3"), "25|||22");
         },
+        &[[ActionKind::Cut, ActionKind::Edit]],
     );
 }
 
@@ -399,6 +412,31 @@ fn records_typed_into_the_same_free_row_can_both_be_kept() {
         users[0].run(json!({"do": "undo"})).unwrap();
         merge(&mut users);
         assert_eq!((contents(users[1].document.workbook()), users[1].conflicts().len()), (mixed, 1));
+    }
+}
+
+#[test]
+fn several_shared_rows_can_be_separated_in_any_order() {
+    for is_top_first in [true, false] {
+        let start = Fixture::with_rows("name\tin\tout\nCem\t5\t7\n\n\n\t=SUM(B2:B2)\t=SUM(C2:C2)");
+        let mut users = [start.fork(20, "Ana"), start.fork(21, "Ben")];
+        for (cell, text) in [("A3", "Ana"), ("C3", "120"), ("A4", "Al"), ("C4", "5")] {
+            users[0].enter(cell, text);
+        }
+        for (cell, text) in [("A3", "Ben"), ("B3", "30"), ("A4", "Bo"), ("B4", "6")] {
+            users[1].enter(cell, text);
+        }
+        merge(&mut users);
+
+        for _ in 0..2 {
+            let conflicts = users[0].conflicts();
+            let next = if is_top_first { conflicts.first() } else { conflicts.last() }.unwrap();
+            users[0].run(json!({"do": "resolve_conflicts", "conflicts": [next.id], "keep": "both"})).unwrap();
+        }
+        let mut rows = [3, 4, 5, 6].map(|row| users[0].inputs(&format!("A{row}:C{row}")));
+        rows.sort();
+        assert_eq!(rows, ["Al||5", "Ana||120", "Ben|30|", "Bo|6|"]);
+        assert_eq!((users[0].results("B7 C7"), users[0].conflicts()), ("41 132".to_owned(), vec![]));
     }
 }
 

@@ -103,16 +103,29 @@ pub fn repair(
     splices.sort_by_key(|(range, _)| (range.start, range.end));
     splices.retain(|(range, _)| (done <= range.start).then(|| done = range.end).is_some());
     let amends = is_own && splices.iter().any(|(_, text)| !text.is_empty());
+    let is_undo = matches!(cause, ChangeCause::Undo { .. });
+    let restored: Option<String> =
+        is_undo.then(|| changes.iter().map(|change| text.slice(change.inserted.clone())).collect());
     let repaired = if splices.is_empty() { None } else { document.repair(&splices, amends)? };
     let text = document.visible();
-    for (old, at) in grown {
+    // Otherwise, a similar row is one that another user has added on purpose.
+    let may_have_copied = memory.has_moved_cells || is_undo || !splices.is_empty();
+    for (old, at) in grown.into_iter().filter(|_| may_have_copied) {
         let earlier = splices.iter().take_while(|(range, _)| range.end <= at);
         let at = earlier.fold(at, |at, (range, text)| at + text.chars().count() - range.len());
-        let lines = (text.line_and_column(at).0..text.lines()).map(|it| Line::from_document(text, it).text);
-        let table = Vec::from_iter(lines.take_while(|line| line.contains('|'))).join("\n");
-        memory.has_duplicate |= duplicates::has_new_duplicate(&before.slice(old), &table);
+        memory.duplicates.extend(duplicates::new_duplicates(
+            &table_at(before, old.start),
+            &table_at(text, at),
+            restored.as_deref(),
+        ));
     }
     Ok(repaired)
+}
+
+/// Returns the lines of the table that starts on the line of a position.
+fn table_at(text: &VisibleText, at: usize) -> Vec<Line> {
+    let lines = (text.line_and_column(at).0..text.lines()).map(|number| Line::from_document(text, number));
+    lines.take_while(|line| line.text.contains('|')).collect()
 }
 
 struct Change {

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::Anchor;
 use rustidocs_document::text::anchor::AnchorSide;
+use rustidocs_document::text::conflicts::NewConflict;
 
 use crate::Splice;
 use crate::tables::{NEW_CELL, cells, is_row};
@@ -22,7 +23,9 @@ pub struct TableRepairState {
     /// True once a table change has been received from another user in real time. Until then, any of the text
     /// could have been written by the local user in a previous session.
     pub(super) is_live: bool,
-    pub(super) has_duplicate: bool,
+    /// True once the user has moved or deleted table cells.
+    pub(super) has_moved_cells: bool,
+    pub(super) duplicates: Vec<NewConflict>,
 }
 
 pub(super) struct DeletedRow {
@@ -34,14 +37,20 @@ pub(super) struct DeletedRow {
 }
 
 impl TableRepairState {
-    /// Returns true if a merge or an undo seems to have duplicated a table row or column since the last call.
-    /// The editor must then notify its user.
-    pub fn take_duplicate_flag(&mut self) -> bool {
-        std::mem::take(&mut self.has_duplicate)
+    /// Returns the conflicts for the table rows and columns that the last repair has found twice. The editor
+    /// must store them before it changes the text.
+    pub fn take_duplicates(&mut self) -> Vec<NewConflict> {
+        std::mem::take(&mut self.duplicates)
     }
 
     /// Remembers the row that a command is about to delete or move, if any.
     pub fn record(&mut self, document: &TextDocument, splices: &[Splice]) {
+        // The positions of later splices refer to an intermediate text, but a move always copies a pipe.
+        let deletes = splices.iter().any(|splice| !splice.chars.is_empty());
+        let has_pipe =
+            |it: &Splice| it.text.contains('|') || document.visible().slice(it.chars.clone()).contains('|');
+        self.has_moved_cells |= deletes && splices.iter().any(has_pipe);
+
         let (chars, shift) = match splices {
             [deletion] => (&deletion.chars, 0),
             [copy, deletion] => (&deletion.chars, copy.text.chars().count().min(deletion.chars.start)),

@@ -5,7 +5,7 @@
 //! rendered the words before syncing. After syncing, every word must appear exactly once, every changed
 //! property must have a value set by one of the users, all other properties must be unchanged, and no markup
 //! may be visible. If an edit conflicts with a move or deletion of its table row or column, that row or
-//! column is allowed to remain. It may be duplicated only if every user was notified.
+//! column is allowed to remain. It may be duplicated only if a conflict marks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +47,7 @@ struct Round {
     undoing: Vec<usize>,
 }
 
-/// The converged text, and whether each user was notified of a duplicate.
+/// The converged text, and whether each user sees a conflict.
 type Outcome = (String, Vec<bool>);
 
 struct User {
@@ -78,6 +78,7 @@ impl User {
         self.outbox.extend(
             repair(&mut self.document, before, steps, cause, &mut self.memory).unwrap().map(|it| it.update),
         );
+        self.outbox.extend(self.document.add_conflicts(self.memory.take_duplicates()).unwrap());
     }
 }
 
@@ -108,7 +109,7 @@ fn synchronize(users: &mut [User]) {
 }
 
 impl Round {
-    /// Returns each user's final text, and whether they were notified of a duplicate.
+    /// Returns each user's final text, and whether they see a conflict.
     fn play(&self) -> Vec<(String, bool)> {
         let initial = TextDocument::new(99).unwrap().splice(0, 0, self.text, 0).unwrap().unwrap();
         let mut users = Vec::new();
@@ -141,8 +142,8 @@ impl Round {
             synchronize(&mut users);
         }
         users
-            .iter_mut()
-            .map(|it| (it.document.visible().to_string(), it.memory.take_duplicate_flag()))
+            .iter()
+            .map(|it| (it.document.visible().to_string(), !it.document.conflicts().is_empty()))
             .collect()
     }
 
@@ -150,7 +151,7 @@ impl Round {
         self.text.starts_with("1.") && self.users.iter().flatten().any(|action| action.2 == "tab")
     }
 
-    fn check(&self, (result, notified): &Outcome) -> Result<(), String> {
+    fn check(&self, (result, has_conflict): &Outcome) -> Result<(), String> {
         let (initial, actual) = (appearance(self.text)?, appearance(result)?);
         let own_view = |actions: &[Action]| {
             appearance(
@@ -164,10 +165,11 @@ impl Round {
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
         let actions = || self.users.iter().flatten();
         let cuts = actions().filter(|it| moves_or_deletes_cells(it.2)).count();
-        if cuts == 0 && notified.contains(&true) {
-            return Err("a user was notified of a duplicate".into());
+        if cuts == 0 && has_conflict.contains(&true) {
+            return Err("a conflict was stored".into());
         }
-        let may_repeat = (actions().count() > 2 || !self.undoing.is_empty()) && !notified.contains(&false);
+        let may_repeat =
+            (actions().count() > 2 || !self.undoing.is_empty()) && !has_conflict.contains(&false);
         for key in keys {
             let exists = (key.0.clone(), "exists");
             let is_deleted =
@@ -351,10 +353,10 @@ fn play_all(rounds: &[Round]) -> Vec<[Outcome; 2]> {
     let web: Vec<Vec<(String, bool)>> =
         serde_json::from_value(run_in_web_app("play", inputs.collect::<Value>())).unwrap();
     let common = |round: &Round, users: Vec<(String, bool)>| {
-        let (mut texts, notified): (Vec<_>, _) = users.into_iter().unzip();
+        let (mut texts, has_conflict): (Vec<_>, _) = users.into_iter().unzip();
         texts.dedup();
         assert_eq!(texts.len(), 1, "{round:?} diverges: {texts:?}");
-        (texts.remove(0), notified)
+        (texts.remove(0), has_conflict)
     };
     rounds.iter().zip(web).map(|(round, web)| [common(round, round.play()), common(round, web)]).collect()
 }

@@ -8,10 +8,12 @@
 //! # Layout
 //!
 //! - `records`: the stored records and their index. `tracking`: keeps them in sync with edits.
+//! - `actions`: conflicts between whole actions, such as a cut and a sort.
 //! - `same_row`: separates two records that were entered in the same row.
 //! - `seen`: tracks which writes a user had seen when they started a command.
 //! - `torn_ranges`: conflicts between a row or column move and a concurrently written range reference.
 
+mod actions;
 mod records;
 mod same_row;
 mod seen;
@@ -20,6 +22,8 @@ mod tracking;
 
 use std::collections::BTreeSet;
 
+pub use actions::ActionKind;
+pub(crate) use actions::{ActionLog, Clash, Step, StepKind};
 pub use records::removes_many_cells;
 pub(crate) use records::{BatchId, Records, StoredBatches, WriteTarget, conflict_id};
 use records::{RecordKey, as_rewrite};
@@ -45,8 +49,8 @@ const LISTED_CHARS_MAX: usize = 500;
 /// The unresolved conflicts of a workbook.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflicts {
-    /// The first 100 conflicts. Move conflicts come first, followed by value conflicts sorted by sheet, row
-    /// and column.
+    /// The first 100 conflicts. Those of moves and other actions come first, followed by value conflicts
+    /// sorted by sheet, row and column.
     pub conflicts: Vec<Conflict>,
     /// The total number of conflicts.
     pub total: usize,
@@ -68,11 +72,14 @@ pub struct Conflict {
     /// is the intended range and `current` is the range after the move. Both are empty if there is nothing to
     /// restore, for example when a new row was not included in the move.
     pub moved: Option<Axis>,
+    /// What the authors of `lost` and `current` did to these cells at the same time, if the result may not be
+    /// what they meant. Both values are then empty, and there is nothing to restore. Otherwise empty.
+    pub actions: Vec<ActionKind>,
     /// The value that was overwritten or deleted.
     pub lost: AuthoredValue,
     /// The cell's current value. After a deletion, it is empty and attributed to the user who deleted it.
     pub current: AuthoredValue,
-    /// True if both users entered a record in the last row of a list, so that `keep` can be `both`.
+    /// True if both users entered a record in the same free row of a list, so that `keep` can be `both`.
     pub can_keep_both: bool,
 }
 
@@ -123,11 +130,13 @@ impl SheetDocument {
         let mut open: Vec<&RecordKey> = self.tracker.open().collect();
         open.retain(|record| !self.rebase.adjustments.dismisses_conflict(record));
         open.sort_by_cached_key(|record| place(record));
-        let total = self.tears.open().count() + open.len();
+        let clashes = self.listed_clashes();
+        let total = self.tears.open().count() + clashes.len() + open.len();
         let tears = self.tears.open().filter_map(|(id, tear)| self.describe_move_conflict(id, tear));
         let listed = self.document.read(|txn| {
             let values = open.iter().map(|record| self.describe_conflict(txn, record, locale));
-            tears.chain(values).take(limit).collect()
+            let clashes = clashes.iter().filter_map(|clash| self.describe_clash(clash));
+            tears.chain(clashes).chain(values).take(limit).collect()
         });
         listed.map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total })
     }
@@ -150,7 +159,15 @@ impl SheetDocument {
             return self.as_one_step(|document| document.keep_both(&record));
         }
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
-        let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
+        let is_clash = |id: &&String| self.clashes.iter().any(|clash| clash.id == **id);
+        let (clashes, ids): (Vec<_>, Vec<_>) = ids.iter().partition(is_clash);
+        let named =
+            self.clashes.iter().filter(|it| keep == ConflictSide::Current && clashes.contains(&&it.id));
+        let subjects = BTreeSet::from_iter(named.map(Clash::subject));
+        let dismissed = self.clashes.iter().filter(|clash| subjects.contains(&clash.subject()));
+        let dismissed = Vec::from_iter(dismissed.map(|clash| clash.id.clone()));
+        resolved.extend(dismissed.iter().map(String::as_str));
+        let (tears, values): (Vec<_>, Vec<_>) = ids.into_iter().partition(|id| self.tears.get(id).is_some());
         let kept = Vec::from_iter(
             tears
                 .iter()
@@ -223,6 +240,7 @@ impl SheetDocument {
                 WriteTarget::Sheet | WriteTarget::Cell(_) | WriteTarget::Repinned => DeletedPart::Sheet,
             }),
             moved: None,
+            actions: Vec::new(),
             lost: side(self.records.value(record), Some(*batch)),
             current: side(current.as_ref(), rival.map(|(rival, _)| rival.batch)),
             can_keep_both: self.shared_row(record).is_some(),

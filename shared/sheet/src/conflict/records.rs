@@ -2,7 +2,8 @@
 //!
 //! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, …, frontier]`.
 //! Any replica can delete from a batch, but only the batch's author inserts into it, so concurrent records
-//! never collide. Batches from earlier releases have no [`Frontier`], and those releases ignore it.
+//! never collide. Batches from earlier releases have no [`Frontier`], and those releases ignore it. The
+//! frontier is followed by the [`SeenActions`], in the same string.
 //!
 //! The root `resolvedConflicts` holds the [`RecordKey`] of each resolved conflict.
 
@@ -22,7 +23,7 @@ use yrs::{
 };
 
 use super::SeenToken;
-use super::torn_ranges::TEAR;
+use super::actions::{self, SeenActions};
 use crate::document::read;
 use crate::edit::base36;
 use crate::rebase::Frontier;
@@ -31,6 +32,9 @@ use crate::{Cell, SheetId, key};
 /// The maximum number of records in a batch. The whole batch is reread whenever one of its records is
 /// removed.
 const BATCH_RECORDS_MAX: usize = 64;
+
+/// Prefix of move conflict ids. The ids of resolved conflicts are keys in the root `resolvedConflicts`.
+pub(super) const TEAR: &str = "move/";
 
 /// The maximum number of cells that an edit can change and still count as small.
 pub(super) const SMALL_EDIT_CELLS: usize = 2;
@@ -75,18 +79,29 @@ struct RecordBatch {
     author: Arc<str>,
     /// The batch's targets, in the same order as in the shared array.
     targets: Vec<WriteTarget>,
+    seen_actions: Option<SeenActions>,
+}
+
+/// A batch's write to a cell.
+pub(super) struct CellWrite<'r> {
+    pub(super) key: &'r str,
+    /// False if the cell was cleared.
+    pub(super) has_value: bool,
+    /// True if a formula was only adjusted.
+    pub(super) is_rewrite: bool,
 }
 
 /// Changes that have not been indexed yet.
 #[derive(Default)]
 struct UnindexedChanges {
     batches: BTreeSet<BatchId>,
+    actions: BTreeSet<BatchId>,
     resolved: BTreeSet<RecordKey>,
 }
 
 /// All of the write records in a document.
 pub(crate) struct Records {
-    root: MapRef,
+    pub(super) root: MapRef,
     pub(crate) resolved: MapRef,
     values: BTreeMap<RecordKey, Any>,
     batches: BTreeMap<BatchId, RecordBatch>,
@@ -94,6 +109,8 @@ pub(crate) struct Records {
     latest: BTreeMap<ClientId, u64>,
     /// The batches that were added, changed or removed since [`Records::take_changed_batches`].
     changed_batches: BTreeSet<BatchId>,
+    /// The same for the actions and the batches since [`Records::take_changes_for_actions`].
+    changes_for_actions: (BTreeSet<BatchId>, BTreeSet<BatchId>),
     stale: Arc<Mutex<UnindexedChanges>>,
     confirmations_changed: Arc<AtomicBool>,
 }
@@ -103,15 +120,18 @@ impl Records {
     pub(crate) fn observe(txn: &mut TransactionMut<'_>) -> Records {
         let [root, resolved] = [CELL_WRITES, RESOLVED_CONFLICTS].map(|name| txn.get_or_insert_map(name));
         let batches = root.keys(txn).filter_map(BatchId::parse).collect();
-        let stale = Arc::new(Mutex::new(UnindexedChanges { batches, ..UnindexedChanges::default() }));
+        let actions = root.keys(txn).filter_map(action_id).collect();
+        let stale =
+            Arc::new(Mutex::new(UnindexedChanges { batches, actions, ..UnindexedChanges::default() }));
         let sink = stale.clone();
         root.observe_deep(CELL_WRITES, move |txn, events| {
-            let batches = &mut sink.lock().batches;
+            let UnindexedChanges { batches, actions, .. } = &mut *sink.lock();
             for event in events.iter() {
                 match (event.path().front(), event) {
                     (Some(PathSegment::Key(id)), _) => batches.extend(BatchId::parse(id)),
                     (None, Event::Map(map)) => {
-                        batches.extend(map.keys(txn).keys().flat_map(|id| BatchId::parse(id)))
+                        batches.extend(map.keys(txn).keys().flat_map(|id| BatchId::parse(id)));
+                        actions.extend(map.keys(txn).keys().flat_map(|id| action_id(id)));
                     }
                     _ => {}
                 }
@@ -123,8 +143,18 @@ impl Records {
             flag.fetch_or(event.keys(txn).keys().any(|id| id.starts_with(TEAR)), Ordering::Relaxed);
             sink.lock().resolved.extend(event.keys(txn).keys().filter_map(|id| RecordKey::parse(id)));
         });
-        let (values, batches, latest, changed_batches) = Default::default();
-        Records { root, resolved, values, batches, latest, changed_batches, stale, confirmations_changed }
+        let (values, batches, latest, changed_batches, changes_for_actions) = Default::default();
+        Records {
+            root,
+            resolved,
+            values,
+            batches,
+            latest,
+            changed_batches,
+            changes_for_actions,
+            stale,
+            confirmations_changed,
+        }
     }
 
     /// Returns true if a move conflict was resolved or reopened since the last call.
@@ -134,9 +164,11 @@ impl Records {
 
     /// Updates the index. Returns the targets whose records were added, removed, resolved or reopened.
     pub(super) fn refresh(&mut self, txn: &impl ReadTxn) -> Vec<(SheetId, WriteTarget)> {
-        let UnindexedChanges { batches, resolved } = std::mem::take(&mut *self.stale.lock());
+        let UnindexedChanges { batches, actions, resolved } = std::mem::take(&mut *self.stale.lock());
         let mut changed: Vec<_> = resolved.into_iter().map(|record| (record.sheet, record.target)).collect();
         self.changed_batches.extend(&batches);
+        self.changes_for_actions.0.extend(actions);
+        self.changes_for_actions.1.extend(&batches);
         for id in batches {
             let mut removed: BTreeSet<_> =
                 self.batches.remove(&id).iter().flat_map(|old| old.keys(id)).collect();
@@ -168,6 +200,35 @@ impl Records {
         std::mem::take(&mut self.changed_batches)
     }
 
+    pub(super) fn take_changes_for_actions(&mut self) -> (BTreeSet<BatchId>, BTreeSet<BatchId>) {
+        std::mem::take(&mut self.changes_for_actions)
+    }
+
+    /// Returns the actions that a batch's writer had seen, unless the batch is gone or does not say.
+    pub(super) fn seen_actions(&self, batch: BatchId) -> Option<&SeenActions> {
+        self.batches.get(&batch)?.seen_actions.as_ref()
+    }
+
+    /// Returns the batches that a token does not include.
+    pub(super) fn batches_after(&self, seen: &SeenToken) -> impl Iterator<Item = BatchId> {
+        let latest = self.latest.iter().map(|(&client, &time)| BatchId { time, client });
+        let oldest =
+            latest.filter(|latest| !seen.includes(*latest)).map(|it| seen.latest_time(it.client)).min();
+        let candidates =
+            oldest.into_iter().flat_map(|time| self.batches.range(BatchId { time, client: 0 }..));
+        candidates.map(|(id, _)| *id).filter(|id| !seen.includes(*id))
+    }
+
+    /// Returns a batch's sheet, and its writes to cells.
+    pub(super) fn cell_writes(&self, id: BatchId) -> Option<(&SheetId, impl Iterator<Item = CellWrite<'_>>)> {
+        let batch = self.batches.get(&id)?;
+        let writes = batch.targets.iter().zip(batch.keys(id)).filter_map(|(target, record)| {
+            let (WriteTarget::Cell(key), Some(value)) = (target, self.value(&record)) else { return None };
+            Some(CellWrite { key, has_value: *value != Any::Null, is_rewrite: as_rewrite(value).is_some() })
+        });
+        Some((&batch.sheet, writes))
+    }
+
     /// Adds a sheet's write records to the document, in new batches numbered after `last`.
     pub(super) fn add(
         &self,
@@ -175,9 +236,9 @@ impl Records {
         last: &mut BatchId,
         (sheet, author): (&str, &str),
         records: &[(WriteTarget, Any)],
-        frontier: &Frontier,
+        (frontier, actions): (&Frontier, &SeenActions),
     ) {
-        let frontier = Any::from(frontier.encode());
+        let frontier = Any::from(format!("{} {}", frontier.encode(), actions.encode()).trim_start());
         for records in records.chunks(BATCH_RECORDS_MAX) {
             last.time = last.time.saturating_add(1);
             let pairs =
@@ -291,7 +352,13 @@ fn read_batch(txn: &impl ReadTxn, root: &MapRef, id: BatchId) -> Option<(RecordB
     let (sheet, Any::String(author)) = pairs.next()? else { return None };
     let (targets, values) =
         pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (WriteTarget::parse(target), value)).unzip();
-    Some((RecordBatch { sheet, author, targets }, values))
+    let last = array.len(txn).checked_sub(1).filter(|index| index % 2 == 0);
+    let seen_actions = last.and_then(|index| SeenActions::parse(&read::shared_text(array.get(txn, index)?)?));
+    Some((RecordBatch { sheet, author, targets, seen_actions }, values))
+}
+
+fn action_id(key: &str) -> Option<BatchId> {
+    BatchId::parse(key.strip_prefix(actions::KEY)?)
 }
 
 /// Reads batches directly from a document, without an index.
@@ -325,7 +392,8 @@ impl<'t, T: ReadTxn> StoredBatches<'t, T> {
     }
 
     pub(crate) fn cell_writes(&self, id: BatchId) -> Option<CellWrites> {
-        let (RecordBatch { sheet, author, targets }, values) = read_batch(self.txn, self.root.as_ref()?, id)?;
+        let (RecordBatch { sheet, author, targets, .. }, values) =
+            read_batch(self.txn, self.root.as_ref()?, id)?;
         let cells = targets.into_iter().zip(values).filter_map(|(target, value)| {
             let WriteTarget::Cell(key) = target else { return None };
             Some((key, Cell::from_value(as_rewrite(&value).map_or(&value, |(formula, _)| formula))))

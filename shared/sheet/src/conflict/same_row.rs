@@ -4,12 +4,16 @@ use std::collections::BTreeMap;
 
 use yrs::Map;
 
+use super::StepKind;
 use super::records::{RecordKey, WriteTarget};
 use crate::action::DimensionRange;
 use crate::edit::shared_key;
 use crate::{
     Axis, Cell, CellInput, CellRange, EditError, Position, Sheet, SheetDocument, SheetEdit, formula,
 };
+
+/// The maximum number of new records below a row that can still be separated.
+const NEW_ROWS_MAX: usize = 100;
 
 /// The cells that one user has entered in a row, by column.
 type Entries = BTreeMap<usize, Cell>;
@@ -26,18 +30,11 @@ pub(super) struct SharedRow {
 }
 
 impl SheetDocument {
-    /// Returns the row of a lost value if it is the last one of a list, and only two users have written it.
+    /// Returns the row of a lost value if it was a list's next free row, and only two users have written it.
     pub(super) fn shared_row(&self, lost: &RecordKey) -> Option<SharedRow> {
         let (sheet, key) = self.locate(&lost.sheet, &lost.target)?;
         let at = sheet.locate(key)?;
         let cells = list_row(sheet, at)?;
-        let below = CellRange { first_row: at.row + 1, last_row: at.row + 1, ..cells };
-        let list = CellRange { first_row: 0, ..cells };
-        let is_last = below.positions().all(|at| sheet.cell_at(at.row, at.col).is_none())
-            || below.positions().any(|at| self.workbook.is_total(sheet, at, list));
-        if !is_last {
-            return None;
-        }
 
         let user = |record: &RecordKey| (record.batch.client, self.records.author(record.batch));
         let values = |key| {
@@ -45,7 +42,8 @@ impl SheetDocument {
             records.filter_map(|(record, value)| Some((record, Cell::from_value(value)?)))
         };
         let (winner, _) = values(key).find(|(_, value)| Some(value) == sheet.cell(key))?;
-        if user(winner) == user(lost) {
+        let since = winner.batch.time.min(lost.batch.time);
+        if user(winner) == user(lost) || !self.was_last_row(sheet, cells, since) {
             return None;
         }
 
@@ -69,6 +67,28 @@ impl SheetDocument {
         Some(row)
     }
 
+    /// Returns true if a list has no records below a row, except for those written from this time on.
+    fn was_last_row(&self, sheet: &Sheet, row: CellRange, since: u64) -> bool {
+        let list = CellRange { first_row: 0, ..row };
+        let is_new = |at: Position| {
+            let target = sheet.key_at(at.row, at.col).map(|key| WriteTarget::Cell(shared_key(sheet, key)));
+            target.is_some_and(|it| {
+                self.records.for_target(sheet.id(), &it).any(|(it, _)| it.batch.time >= since)
+            })
+        };
+        for below in (row.last_row + 1..).take(NEW_ROWS_MAX) {
+            let cells = row.with_span(Axis::Row, (below, below)).positions();
+            let filled = Vec::from_iter(cells.filter(|at| sheet.cell_at(at.row, at.col).is_some()));
+            if filled.is_empty() || filled.iter().any(|at| self.workbook.is_total(sheet, *at, list)) {
+                return true;
+            }
+            if !filled.into_iter().all(is_new) {
+                return false;
+            }
+        }
+        false
+    }
+
     /// Moves the record with the lost value to a new row below its own, and resolves its conflicts.
     pub(super) fn keep_both(&mut self, lost: &RecordKey) -> Result<SheetEdit, EditError> {
         let SharedRow { cells, kept, moved, moved_records } =
@@ -89,6 +109,7 @@ impl SheetDocument {
         });
         let remaining: Vec<_> = remaining.collect();
 
+        self.add_step(StepKind::Separate, sheet, cells);
         let mut edit = self.begin();
         let conflicts =
             Vec::from_iter(moved_records.iter().filter(|record| self.tracker.is_unresolved(record)));
@@ -122,7 +143,7 @@ impl SheetDocument {
 
 /// Returns the cells of a list's row. A column belongs to the list if it has a value in this row or in the
 /// row above. Returns `None` if there is no list above the row.
-fn list_row(sheet: &Sheet, at: Position) -> Option<CellRange> {
+pub(super) fn list_row(sheet: &Sheet, at: Position) -> Option<CellRange> {
     let above = at.row.checked_sub(1)?;
     let is_field = |col: &usize| [above, at.row].into_iter().any(|row| sheet.cell_at(row, *col).is_some());
     let first_col = (0..at.col).rev().take_while(is_field).last().unwrap_or(at.col);

@@ -28,10 +28,15 @@ impl SeenToken {
     }
 
     pub(crate) fn includes(&self, batch: BatchId) -> bool {
-        let latest = self.0.iter().find(|latest| latest.client == batch.client);
+        batch.time <= self.latest_time(batch.client)
+    }
+
+    /// Returns the time of a replica's latest write that the token includes, or 0.
+    pub(super) fn latest_time(&self, client: ClientId) -> u64 {
+        let latest = self.0.iter().find(|latest| latest.client == client);
         // If the list is full, the latest write of any omitted replica is no newer than the last entry in the
         // list.
-        latest.or(self.0.get(REPLICAS_MAX - 1)).is_some_and(|latest| batch.time <= latest.time)
+        latest.or(self.0.get(REPLICAS_MAX - 1)).map_or(0, |latest| latest.time)
     }
 }
 

@@ -12,7 +12,7 @@ use rustidocs_document::guard::EnginePanic;
 use shared::limits::MOVE_LOG_ENTRIES_MAX;
 use yrs::Map;
 
-use super::records::{WriteTarget, as_rewrite};
+use super::records::{TEAR, WriteTarget, as_rewrite};
 use super::{AuthoredValue, Conflict, truncate_value};
 use crate::formula::stored::references;
 use crate::grid::anchor;
@@ -21,9 +21,6 @@ use crate::{
     Axis, Cell, CellKey, CellRange, DimensionKey, EditError, Position, Sheet, SheetDocument, SheetEdit,
     SheetId, Workbook, WorkbookChange,
 };
-
-/// Prefix of move conflict ids. The ids of resolved conflicts are keys in the root `resolvedConflicts`.
-pub(super) const TEAR: &str = "move/";
 
 /// Id suffix for a conflict caused by undoing a move.
 const UNDONE: &str = "/undone";
@@ -214,6 +211,7 @@ impl SheetDocument {
             cell: Some(at.name()),
             deleted: None,
             moved: Some(tear.axis),
+            actions: Vec::new(),
             lost: side(tear.meant, record.map_or("", |(record, _)| self.records.author(record.batch))),
             current: side(tear.meant.and(Some(tear.current)), &tear.mover),
             can_keep_both: false,

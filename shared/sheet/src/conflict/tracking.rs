@@ -32,7 +32,7 @@ pub(crate) enum WriteKind {
     /// A new value. Undo and version restore can also write to deleted cells, which is not a conflict.
     #[default]
     Entry,
-    /// A value typed into one cell. Unlike other edits, it is based on the user's view and not on the
+    /// A typed value, or one that was entered offline. It is based on the user's view and not on the
     /// replica's workbook, so it can miss an operation that the replica has already applied.
     Typed,
     /// A value restored by undo.
@@ -158,13 +158,20 @@ impl SheetDocument {
         cell: WriteTarget,
     ) -> Result<(), EnginePanic> {
         if self.records.for_target(&sheet, &cell).any(|(record, _)| !self.tracker.has_seen(record.batch)) {
-            edit.updates.extend(self.record(&[SheetWrites {
-                sheet,
-                targets: vec![cell],
-                is_sorted: false,
-            }])?);
-            edit.changes.extend(self.sync_after_transaction()?);
+            self.record_unchanged(edit, sheet, cell)?;
         }
+        Ok(())
+    }
+
+    /// Records a write that has left its cell as it was.
+    pub(crate) fn record_unchanged(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: SheetId,
+        cell: WriteTarget,
+    ) -> Result<(), EnginePanic> {
+        edit.updates.extend(self.record(&[SheetWrites { sheet, targets: vec![cell], is_sorted: false }])?);
+        edit.changes.extend(self.sync_after_transaction()?);
         Ok(())
     }
 
@@ -194,15 +201,16 @@ impl SheetDocument {
             let old = (self.records.value(record)?.clone(), self.records.author(record.batch).to_owned());
             Some(((record.sheet.clone(), record.target.clone()), old))
         }));
-        let frontier = self.rebase.log.frontier(|operation| {
+        let has_seen = |operation: BatchId| {
             let is_own = || operation.client == last.client && self.tracker.is_own_batch(operation.time);
             self.tracker.kind != WriteKind::Typed || self.tracker.has_seen(operation) || is_own()
-        });
+        };
+        let (frontier, actions) = (self.rebase.log.frontier(has_seen), self.actions.latest(has_seen));
         let ((), update) = self.without_undo(|SheetDocument { document, records, .. }| {
             document.edit(|txn| {
                 records.remove(txn, &replaced);
                 for ((sheet, author), added) in &added {
-                    records.add(txn, &mut last, (sheet, author), added, &frontier);
+                    records.add(txn, &mut last, (sheet, author), added, (&frontier, &actions));
                 }
             })
         })?;
@@ -483,7 +491,7 @@ impl SheetDocument {
 
     /// Returns the keys of the cells in a row that are stored under other rows because they are adjacent to a
     /// sorted range.
-    fn displaced_cells(&self, sheet: &str, row: &WriteTarget) -> Vec<String> {
+    pub(super) fn displaced_cells(&self, sheet: &str, row: &WriteTarget) -> Vec<String> {
         let (Some(rows), WriteTarget::Row(row)) = (self.workbook.sheet(sheet).map(Sheet::rows), row) else {
             return Vec::new();
         };

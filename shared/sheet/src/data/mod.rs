@@ -4,8 +4,10 @@
 //! - [`filter`]: row filters.
 //! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.
 //! - [`search`]: find and replace. `series`: autofill. `lists`: detects tables in plain cells.
+//! - `completion`: completes typed text from its column.
 
 mod auto_sum;
+mod completion;
 pub mod filter;
 mod lists;
 pub mod names;

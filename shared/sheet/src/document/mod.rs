@@ -20,7 +20,7 @@ use rustidocs_document::update::UpdateValidationError;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::conflict::{ConflictTracker, Records, SheetWrites, TornRanges, WriteKind};
+use super::conflict::{ActionLog, Clash, ConflictTracker, Records, SheetWrites, TornRanges, WriteKind};
 use super::entry::InputContext;
 use super::rebase::Rebase;
 use super::workbook::Workbook;
@@ -43,6 +43,9 @@ pub struct SheetDocument {
     pub(super) tracker: ConflictTracker,
     touched: ChangeSink,
     pub(super) tears: TornRanges,
+    pub(super) actions: ActionLog,
+    /// The unresolved conflicts between actions.
+    pub(super) clashes: Vec<Clash>,
     pub(super) rebase: Rebase,
     pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
@@ -98,6 +101,8 @@ impl SheetDocument {
             workbook,
             touched,
             tears: TornRanges::default(),
+            actions: ActionLog::default(),
+            clashes: Vec::new(),
             rebase: Rebase::default(),
             undo_stacks,
             records,
@@ -188,6 +193,7 @@ impl SheetDocument {
         edit.merge_updates(first)?;
         self.update_conflicts(written, &mut changes)?;
         self.update_adjustments(&mut changes)?;
+        self.update_clashes(&mut changes)?;
         edit.changes.extend(changes);
         Ok(())
     }
@@ -214,6 +220,7 @@ impl SheetDocument {
         let (written, mut changes) = self.update_workbook()?;
         self.update_conflicts(written, &mut changes)?;
         self.update_adjustments(&mut changes)?;
+        self.update_clashes(&mut changes)?;
         self.update_move_conflicts(&mut changes, false)?;
         Ok(changes)
     }

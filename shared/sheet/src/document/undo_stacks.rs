@@ -16,6 +16,7 @@ use shared::limits::{UNDO_ENTRIES_MAX, UNDO_STEPS_MAX};
 use yrs::types::{EntryChange, Event, PathSegment};
 use yrs::{Any, DeepObservable, MapRef, Out, TransactionMut};
 
+use crate::conflict::Step;
 use crate::grid::dimension::{Axis, DimensionKey};
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::SORT;
@@ -69,6 +70,8 @@ pub(crate) struct UndoEntry {
     /// True if the action moved cells, rows or columns. A partial undo would lose or scramble content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
+    /// What the action did, for the action log.
+    pub(crate) steps: Vec<Step>,
     /// The sheet that was sorted, plus the affected slots if there are cells next to the sorted range.
     pub(crate) sort: Option<(SheetId, Vec<DimensionKey>)>,
 }
@@ -151,6 +154,14 @@ impl UndoStacks {
         (self.open.moves, self.open.checksum) = (true, checksum);
     }
 
+    /// Records what the author's latest undo step did. That step may have ended already.
+    pub(crate) fn record_steps(&mut self, steps: &[Step]) {
+        let ended = self.stacks.get_mut(&(self.author, Direction::Undo)).and_then(|it| it.steps.back_mut());
+        if let Some(latest) = if self.open.is_empty() { ended } else { Some(&mut self.open) } {
+            latest.steps = steps.to_vec();
+        }
+    }
+
     /// Records that the current undo step moved cells.
     pub(crate) fn record_move(&mut self) {
         self.open.moves = true;
@@ -173,7 +184,7 @@ impl UndoStacks {
     /// Splits the current undo step in two and ends it. The writes that extended ranges go into the second
     /// step.
     pub(crate) fn split_off_growth(&mut self) {
-        let mut later = UndoEntry::default();
+        let mut later = UndoEntry { steps: self.open.steps.clone(), ..UndoEntry::default() };
         for (path, writes) in &mut self.open.writes {
             later.writes.insert(path.clone(), writes.extract_if(.., |write| write.is_growth).collect());
         }

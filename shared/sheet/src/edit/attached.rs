@@ -10,6 +10,7 @@ use yrs::Any;
 use super::charts::changed_properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange, ChartSeries};
+use crate::conflict::StepKind;
 use crate::data::validation::DataValidation;
 use crate::style::rules::{KEY, Operand, RuleEntry};
 use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, formula, key};
@@ -92,11 +93,13 @@ impl SheetDocument {
         }
         let here = self.sheet(sheet)?;
         let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
+        let mut retargeted = Vec::new();
         for (id, range) in &before.rules {
             let (Some(range), Some(kept)) = (map(*range), here.kept_rules.get(id)) else { continue };
             if !before.reanchor && here.range_from_corners(kept.corners) == Some(range) {
                 continue;
             }
+            retargeted.push(range);
             let (mut rule, home) =
                 (kept.rule.clone(), here.key_at(range.first_row, range.first_col).map(|key| (here, key)));
             if let Some(tagged) =
@@ -116,6 +119,7 @@ impl SheetDocument {
             let data = data.and_then(&map).filter(|data| before.reanchor || chart.range(here) != Some(*data));
             let at = map(CellRange::cell(*place)).map(|at| at.top_left());
             let at = at.filter(|at| chart.anchor_position(here) != *at);
+            retargeted.extend(data);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = changed_properties(here, change).unwrap_or_default();
             charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, &name), Some(text))));
@@ -127,7 +131,11 @@ impl SheetDocument {
             };
             let source = list.source.cells().and_then(|stored| retarget(stored, items));
             let json = list.retargeted(retarget(&list.cells, cells), source);
+            retargeted.extend([cells, items].into_iter().flatten().filter(|_| json.is_some()));
             lists.extend(json.map(|json| (id.clone(), Some(json))));
+        }
+        if let Some(range) = retargeted.into_iter().reduce(|one, other| one.bounding_union(&other)) {
+            self.add_step(StepKind::Retarget, sheet, range);
         }
         self.write_map(edit, &[SHEETS, sheet, key::STYLES], rules)?;
         self.write_map(edit, &[SHEETS, sheet], charts)?;

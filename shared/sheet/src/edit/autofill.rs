@@ -79,6 +79,7 @@ impl SheetDocument {
         // Write the content first, because it is the only part that can be rejected.
         self.write_entries(&mut edit, sheet, contents)?;
         self.replace_cell_styles(&mut edit, sheet, looks)?;
+        self.add_format_steps(&edit);
         Ok(edit)
     }
 }

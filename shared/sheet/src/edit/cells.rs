@@ -11,11 +11,12 @@ use super::inherited_formats::inherited_format;
 use super::relative::PendingFormulas;
 use super::{Axis, CellRange, EditError, Position};
 use crate::action::DimensionRange;
-use crate::conflict::{WriteKind, WriteTarget};
+use crate::conflict::{StepKind, WriteKind, WriteTarget};
 use crate::entry::{CellInput, signed_formula};
 use crate::format::{NumberFormat, NumberKind};
 use crate::formula::FormulaError;
 use crate::grid::cell::{Cell, is_text_format};
+use crate::grid::range::bounding_range;
 use crate::style::Style;
 use crate::{CellKey, SHEETS, Sheet, SheetDocument, SheetEdit, Workbook, WorkbookChange, formula, key};
 
@@ -35,7 +36,11 @@ impl SheetDocument {
     fn enter_typed_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let was_empty = here.cell_at(at.row, at.col).is_none();
-        let mut edit = self.enter_inputs(sheet, &[(at, &here.as_typed_in(at, typed))])?;
+        let typed = self.workbook.as_typed_in(here, at, typed);
+        if was_empty {
+            self.add_new_record_step(sheet, at);
+        }
+        let mut edit = self.enter_inputs(sheet, &[(at, &typed)])?;
         self.detach_total_row(&mut edit, sheet, at)?;
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
@@ -93,6 +98,32 @@ impl SheetDocument {
         let mut edit = self.begin();
         self.enter_content(&mut edit, sheet, self.parse_inputs(sheet, typed, CellInput::parse_all)?)?;
         Ok(edit)
+    }
+
+    /// Like [`Self::enter_inputs`], for cells that the user chose in a view that may be out of date.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::enter_inputs`].
+    pub fn enter_delayed_inputs(
+        &mut self,
+        sheet: &str,
+        typed: &[(Position, &str)],
+    ) -> Result<SheetEdit, EditError> {
+        let here = self.sheet(sheet)?;
+        let id = here.id().clone();
+        // Another user may have cut the value that this user meant to clear. The record reveals that.
+        let missed =
+            typed.iter().filter(|(at, text)| text.is_empty() && here.cell_at(at.row, at.col).is_none());
+        let missed = missed.filter_map(|(at, _)| here.key_at(at.row, at.col));
+        let missed = missed.map(|key| WriteTarget::Cell(shared_key(here, key))).next();
+        self.write_as(WriteKind::Typed, |document| {
+            let mut edit = document.enter_inputs(sheet, typed)?;
+            if let Some(cell) = missed {
+                document.record_unchanged(&mut edit, id, cell)?;
+            }
+            Ok(edit)
+        })
     }
 
     /// Writes a mix of user input and exact values in a single step. Cells that receive an exact value keep
@@ -182,6 +213,7 @@ impl SheetDocument {
     /// document is corrupt.
     pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
+        self.add_step(StepKind::Clear, sheet, range);
         let here = self.sheet(sheet)?;
         // Iterate over the range or the non-empty cells, whichever is smaller.
         let mut filled: Vec<CellKey> = if range.cell_count() <= here.cells.len() {
@@ -236,8 +268,7 @@ impl SheetDocument {
         exact: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let all =
-            typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.bounding_union(&other));
+        let all = bounding_range(typed.iter().map(|(at, _)| *at));
         let mut styles = Vec::new();
         let mut bare = Vec::new();
         for (at, typed) in &mut typed {
@@ -276,6 +307,8 @@ impl SheetDocument {
         let mut cells = Vec::with_capacity(contents.len());
         let (here, mut filled, mut originals) = (self.sheet(sheet)?, Vec::new(), Vec::new());
         let mut new_formulas = Vec::new();
+        let (mut cleared, mut copied, mut overwrites) = (Vec::new(), Vec::new(), false);
+        let all = bounding_range(contents.iter().map(|(at, _)| *at)).filter(|all| all.cell_count() > 1);
         let formulas = PendingFormulas::new(&self.workbook, here, &contents);
         // The source formula of the copies needs relative anchors too.
         let original = |at: Position| {
@@ -294,21 +327,53 @@ impl SheetDocument {
             if let Some(anchored) = cell.as_ref().and_then(|cell| here.with_relative_anchors(cell, key))
                 && let Some(copy) = formulas.adjacent_copy(at)
             {
-                originals.extend(original(copy));
+                if let Some(rewritten) = original(copy) {
+                    originals.push(rewritten);
+                    copied.push(copy);
+                }
                 cell = Some(anchored);
             }
+            overwrites |= cell.is_some() && here.cells.contains_key(&key);
             if here.cells.get(&key) != cell.as_ref() {
                 filled.extend(cell.is_some().then_some(at));
+                cleared.extend(cell.is_none().then_some(at));
                 if !here.tables.is_empty() && matches!(cell, Some(Cell::Formula(_))) {
                     new_formulas.push((at, matches!(here.cell(key), Some(Cell::Formula(_)))));
                 }
                 cells.push((shared_key(here, key), cell));
             }
         }
+        self.add_formula_steps(sheet, &cells);
+        for (kind, range) in [
+            (StepKind::Clear, bounding_range(cleared)),
+            (StepKind::Reanchor, bounding_range(copied)),
+            (StepKind::Overwrite, all.filter(|_| overwrites)),
+        ] {
+            range.into_iter().for_each(|range| self.add_step(kind, sheet, range));
+        }
         self.rewrite_formulas(edit, sheet, originals)?;
         self.write_cells(edit, sheet, cells)?;
         self.log_filled_columns(edit, sheet, &new_formulas)?;
         self.unmerge_to_reveal_content(edit, sheet, &filled)
+    }
+
+    /// Describes new formulas for the action log: the ranges that they read, and the cells that they fill.
+    fn add_formula_steps(&mut self, sheet: &str, cells: &[(Arc<str>, Option<Cell>)]) {
+        let mut formulas = cells.iter().filter_map(|(key, cell)| match cell {
+            Some(Cell::Formula(stored)) => Some((key, stored)),
+            _ => None,
+        });
+        let ends = Vec::from_iter(formulas.next().into_iter().chain(formulas.next_back()));
+        for (_, stored) in &ends {
+            self.add_reference_steps(StepKind::Reference, stored, sheet);
+        }
+        let locate = |key: &str| self.workbook.sheet(sheet)?.locate_stored(key);
+        if let [(first, _), (last, _)] = ends[..]
+            && let Some((first, last)) =
+                locate(first).zip(locate(last)).filter(|(one, other)| one.row != other.row)
+        {
+            self.add_step(StepKind::Fill, sheet, CellRange::between(first, last));
+        }
     }
 
     /// Writes typed, pasted or autofilled content. Any totals after the new values are extended to include
@@ -373,16 +438,15 @@ impl SheetDocument {
     }
 }
 
-impl Sheet {
+impl Workbook {
     /// Returns typed input with `=` in front if it is a formula that starts with a sign. Pasted and imported
     /// text is never treated this way.
-    pub fn as_typed_in<'t>(&self, at: Position, typed: &'t str) -> Cow<'t, str> {
-        let format = self.key_at(at.row, at.col).and_then(|key| self.number_format(key));
-        signed_formula(typed).filter(|_| !is_text_format(format)).map_or(typed.into(), Cow::Owned)
+    pub fn as_typed_in<'t>(&self, sheet: &Sheet, at: Position, typed: &'t str) -> Cow<'t, str> {
+        let format = sheet.key_at(at.row, at.col).and_then(|key| sheet.number_format(key));
+        let formula = signed_formula(typed, |word| self.canonical_name(word).is_some());
+        formula.filter(|_| !is_text_format(format)).map_or(typed.into(), Cow::Owned)
     }
-}
 
-impl Workbook {
     /// Returns the stored form of a formula that is entered in a cell.
     pub(crate) fn formula_cell(&self, sheet: &Sheet, key: CellKey, text: &str) -> Result<Cell, FormulaError> {
         let stored = formula::to_stored(text, self, sheet.id())?;

@@ -8,6 +8,7 @@ use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::chart::suggest::ChartSuggestion;
 use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL_SIZE};
+use crate::conflict::StepKind;
 use crate::document::read;
 use crate::{SHEETS, Sheet, SheetDocument, SheetEdit, formula};
 
@@ -38,7 +39,11 @@ impl SheetDocument {
                 }
                 // An image cannot become a chart, or vice versa.
                 change.kind = change.kind.filter(|kind| kind.plots_data() && chart.kind.plots_data());
+                let data = change.data;
+                let old_data = chart.range(here).filter(|_| data.is_some());
                 let changed = changed_properties(here, change)?;
+                data.into_iter().for_each(|data| self.add_step(StepKind::Attach, sheet, data));
+                old_data.into_iter().for_each(|data| self.add_step(StepKind::Detach, sheet, data));
                 self.put_chart(sheet, id, changed)
             }
             ChartAction::Delete(id) => {
@@ -84,7 +89,9 @@ impl SheetDocument {
         if here.charts().count() >= SHEET_CHARTS_MAX {
             return Err(EditError::TooLarge);
         }
+        let data = chart.data;
         let new = changed_properties(here, chart)?;
+        data.into_iter().for_each(|data| self.add_step(StepKind::Attach, sheet, data));
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         // Charts are drawn in id order. Zero padding puts later ones on top.
         self.put_chart(sheet, &format!("{}-{:0>7}", base36(client), base36(u64::from(clock))), new)

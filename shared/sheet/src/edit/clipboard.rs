@@ -17,6 +17,7 @@ use super::cells::{as_percentage, shared_key};
 use super::cut_paste::CutRange;
 use super::merges::merges_in;
 use super::{CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::entry::CellInput;
 use crate::exchange::pasted::{PastedTable, TooLarge};
 use crate::formula::FormulaError;
@@ -274,6 +275,9 @@ impl SheetDocument {
         copied: &Clipboard,
         mode: PasteMode,
     ) -> Result<SheetEdit, EditError> {
+        if mode == PasteMode::Formats {
+            self.add_step(StepKind::Format, sheet, into.bounding_union(&copied.paste_range(into)));
+        }
         // A link is stored in the style, but is part of the content.
         let painted = |new: &Option<Style>, link| Style { link, ..new.clone().unwrap_or_default() };
         if let (PasteMode::Formats, [(_, new)]) = (mode, &copied.cells[..]) {
@@ -322,6 +326,7 @@ impl SheetDocument {
         self.write_entries(&mut edit, sheet, typed)?;
         self.replace_cell_styles(&mut edit, sheet, styles)?;
         self.write_merges(&mut edit, sheet, &merges)?;
+        self.add_format_steps(&edit);
         Ok(edit)
     }
 

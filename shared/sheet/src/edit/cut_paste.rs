@@ -12,6 +12,7 @@ use super::cells::shared_key;
 use super::clipboard::trim_to_content;
 use super::merges::{merges_in, translate_merge};
 use super::{Axis, CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::data::notes;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, store_reference};
@@ -199,6 +200,19 @@ impl SheetDocument {
 
         let (new, replaced) = filled.iter().partition(|at| into.cell_at(at.row, at.col).is_none());
         let (merged, merges) = cut.merges(from, to);
+        let end =
+            Position { row: to.row + cut.rows.len().max(1) - 1, col: to.col + cut.cols.len().max(1) - 1 };
+        let destination = CellRange::between(to, end);
+        if let Some(source) = cut.range(from) {
+            let is_in_table = from.tables().iter().any(|table| table.range.overlaps(&source));
+            self.add_step(StepKind::Cut, &cut.sheet, source);
+            if is_in_table {
+                // To a range that grows with the table, a shift looks like a new record.
+                let is_shift = *cut.sheet == *sheet && source.overlaps(&destination);
+                self.add_step(if is_shift { StepKind::Move } else { StepKind::CutTable }, &cut.sheet, source);
+            }
+        }
+        self.add_step(StepKind::Paste, sheet, destination);
         self.undo_stacks.lock().record_move();
         self.unmerge_matching(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
         self.write_cells(&mut edit, sheet, arrivals)?;

@@ -8,6 +8,7 @@ use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn, TransactionMut};
 
 use super::{Axis, EditError};
 use crate::action::DimensionRange;
+use crate::conflict::StepKind;
 use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
@@ -116,6 +117,10 @@ impl SheetDocument {
         axis: Axis,
         gone: Vec<DimensionKey>,
     ) -> Result<SheetEdit, EditError> {
+        let position = |line: Option<&DimensionKey>| self.sheet(sheet).ok()?.dimension(axis).position(*line?);
+        if let Some(span) = position(gone.first()).zip(position(gone.last())) {
+            self.add_line_step(StepKind::Delete, sheet, axis, span);
+        }
         let lines = self.sheet(sheet)?.dimension(axis);
         let loses_totals = |table: &&SheetTable| {
             axis == Axis::Row

@@ -17,9 +17,11 @@ use super::dimensions::order_array;
 use super::import::Entries;
 use super::undo::content_checksum;
 use super::{Axis, EditError};
+use crate::conflict::StepKind;
 use crate::document::read;
 use crate::formula::names::replace_names;
 use crate::formula::stored::OPEN;
+use crate::formula::stored::references;
 use crate::grid::move_log::MOVE;
 use crate::style::rules::{self, Operand, RuleEntry};
 use crate::{Cell, NOTES, SHEETS, SheetDocument, SheetEdit, SheetId, VALIDATIONS, Workbook, key};
@@ -37,7 +39,21 @@ struct Redirect {
     names: BTreeMap<String, (String, String)>,
 }
 
+/// The maximum number of copied formulas whose references to other sheets are logged.
+const FORMULAS_LOGGED_MAX: usize = 1_000;
+
 impl SheetDocument {
+    /// Logs a sheet's references to other sheets. Their copies have no write records, so they are not
+    /// adjusted to concurrent edits.
+    fn add_outward_references(&mut self, sheet: &str) -> Result<(), EditError> {
+        let is_outward = |(_, stored): &(_, &str)| references(stored).any(|it| it.sheet.is_some());
+        let formulas = BTreeMap::from_iter(self.sheet(sheet)?.formulas().filter(is_outward));
+        for stored in Vec::from_iter(formulas.into_values().take(FORMULAS_LOGGED_MAX).map(str::to_owned)) {
+            self.add_reference_steps(StepKind::FixedReference, &stored, "");
+        }
+        Ok(())
+    }
+
     /// Inserts a copy of a sheet after it and returns its id. Tables and names that refer to the sheet are
     /// copied under new names, which the copied formulas use.
     ///
@@ -46,6 +62,7 @@ impl SheetDocument {
     /// Fails with [`EditError::TooLarge`] if the copy would exceed a limit of the workbook. Also fails if the
     /// sheet does not exist or the document is corrupt.
     pub fn duplicate_sheet(&mut self, sheet: &str) -> Result<(SheetId, SheetEdit), EditError> {
+        self.add_outward_references(sheet)?;
         let (here, workbook, id) = (self.sheet(sheet)?, &self.workbook, self.unique_id(0));
         let redirect = Redirect::new(workbook, sheet, &id)?;
         let names = redirect.names.values().map(|(name, stored)| (name.clone(), redirect.formula(stored)));

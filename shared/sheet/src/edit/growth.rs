@@ -8,9 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::anchors::{HostCell, add_tag};
 use super::{Axis, CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::formula::convert::{current_address, replace_references};
 use crate::formula::stored::{StoredReference, references};
 use crate::grid::anchor;
+use crate::grid::range::bounding_range;
 use crate::{Cell, Sheet, SheetDocument, SheetEdit, Workbook};
 
 /// The prefix of the growth tags of plain lists.
@@ -81,6 +83,9 @@ impl SheetDocument {
 
         // Undo keeps the tags, because other users' growth marks may depend on them.
         self.without_undo(|document| document.write_reanchored(edit, formulas))?;
+        if let Some(totals) = bounding_range(extended.iter().copied()).filter(|_| growth.axis == Axis::Col) {
+            self.add_step(StepKind::Overwrite, sheet, totals.bounding_union(&growth.records));
+        }
         edit.extended_totals.extend(extended);
 
         let ListGrowth { axis, end, .. } = growth;

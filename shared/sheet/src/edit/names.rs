@@ -3,6 +3,7 @@
 use shared::limits::SHEET_NAMES_MAX;
 
 use super::{CellRange, EditError};
+use crate::conflict::StepKind;
 use crate::data::names::is_valid_name;
 use crate::formula::stored::qualify_with_sheet;
 use crate::rebase::Operation;
@@ -62,6 +63,10 @@ impl SheetDocument {
         if known.is_none() && stored.is_some() && self.workbook.names.len() >= SHEET_NAMES_MAX {
             return Err(EditError::TooLarge);
         }
+        // Only a new name is adjusted to a concurrent cut, which also rewrites the old definition.
+        let old = known.as_ref().and_then(|name| self.workbook.names.get(name)).cloned();
+        let kind = if old.is_some() { StepKind::FixedReference } else { StepKind::Reference };
+        stored.iter().chain(&old).for_each(|stored| self.add_reference_steps(kind, stored, sheet));
         let mut edit = self.edit_map(&[NAMES], [(known.as_deref().unwrap_or(name), stored)])?;
         if known.is_none() {
             self.log_definition(&mut edit, sheet, name)?;

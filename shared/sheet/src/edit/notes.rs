@@ -6,6 +6,7 @@ use yrs::Map;
 
 use super::cells::shared_key;
 use super::{CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
 use crate::{NOTES, SheetDocument, SheetEdit, VALIDATIONS, formula};
@@ -83,6 +84,7 @@ impl SheetDocument {
             }
             None => ValidationSource::parse_items(source),
         };
+        let items = source.cells().map(str::to_owned);
         let is_none = source == ValidationSource::Items(Vec::new());
         // Remove drop-down lists that the new one fully covers. Partially covered lists still apply to their
         // remaining cells.
@@ -106,6 +108,7 @@ impl SheetDocument {
         }
         let removed = known.into_iter().filter(|(_, place)| is_inside(place)).map(|(id, _)| (id, None));
         let added = is_needed.then(|| (self.unique_id(0), Some(json)));
+        items.iter().for_each(|items| self.add_reference_steps(StepKind::DropDown, items, sheet));
         self.edit_map(&[VALIDATIONS], removed.chain(added))
     }
 }

@@ -16,6 +16,7 @@ use super::cells::shared_key;
 use super::dimensions::insert_ids_before;
 use super::relative::is_relative_to_other_rows;
 use super::{Axis, CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::document::undo_stacks::Reordering;
 use crate::entry::CellInput;
 use crate::formula::convert::shifted;
@@ -117,9 +118,17 @@ impl SheetDocument {
             to: neighbours(to, before),
             strands: moved.len() > 1 || moving.has_range_end.get(),
         };
+        let affected = moving.affected_positions();
+        let moves_header = here.tables().iter().any(|table| affected.contains(&table.range.first_row));
         let rotation = (axis == Axis::Row).then(|| moving.as_row_sort(here)).flatten();
         let rotation = rotation.map(|entry| self.sort_log_writes(lines, entry)).transpose()?;
         let (frozen, mut edit, mut undo) = (lines.frozen_count(), self.begin(), None);
+        let kind = if rotation.is_some() && !moves_header { StepKind::MoveRecords } else { StepKind::Move };
+        self.add_line_step(kind, sheet, axis, (affected.start.saturating_sub(1), affected.end));
+        if to == 0 {
+            // No row or column stays in front of these, so they leave the range above.
+            self.add_line_step(kind, sheet, axis, (at, at + count - 1));
+        }
         if let Some(writes) = rotation {
             self.mark_moving(&mut edit, sheet, true)?;
             self.write_attributes(&mut edit, sheet, axis, writes)?;

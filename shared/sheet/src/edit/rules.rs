@@ -3,6 +3,7 @@
 use shared::limits::{RULE_BYTES_MAX, RULE_FORMULAS_MAX, SHEET_RULES_MAX};
 
 use super::{CellRange, EditError};
+use crate::conflict::StepKind;
 use crate::style::rules::{KEY, Operand, Rule, RuleEntry, StoredRule, with_offsets};
 use crate::{SHEETS, SheetDocument, SheetEdit, formula, key};
 
@@ -69,7 +70,8 @@ impl SheetDocument {
     /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
     /// document is corrupt.
     pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<SheetEdit, EditError> {
-        self.sheet(sheet)?;
+        let range = self.sheet(sheet)?.rules().iter().find(|rule| *rule.id == *id).map(|rule| rule.range);
+        range.into_iter().for_each(|range| self.add_step(StepKind::Detach, sheet, range));
         self.edit_map(&[SHEETS, sheet, key::STYLES], [(format!("{KEY}{id}"), None::<String>)])
     }
 }

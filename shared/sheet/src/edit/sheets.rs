@@ -75,7 +75,8 @@ impl SheetDocument {
         let low = before.last().map(|it| it.1).or(after.first().map(|it| it.1 - 2.0)).unwrap_or(0.0);
         // Concurrently added sheets have equal sort keys. The later ones have to move as well to make room.
         let tied = after.iter().take_while(|(_, order)| order - low < 1e-9).count();
-        let step = after.get(tied).map_or(1.0, |(_, high)| (high - low) / (tied + 2) as f64);
+        // A sheet that another user adds meanwhile comes after this one.
+        let step = after.get(tied).map_or(0.5, |(_, high)| (high - low) / (tied + 2) as f64);
         let mut moved = [id].into_iter().chain(after[..tied].iter().map(|(id, _)| &**id)).zip(1..);
         moved.try_for_each(|(id, n)| {
             self.write_map(edit, &[SHEETS, id], [(key::ORDER, Some(low + step * f64::from(n)))])

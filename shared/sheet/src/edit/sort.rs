@@ -22,7 +22,7 @@ use super::anchors::ReanchoredFormulas;
 use super::cells::shared_key;
 use super::relative::{depends_on_adjacent_rows, is_relative_to_other_rows};
 use super::{Axis, CellRange, EditError, Position};
-use crate::conflict::WriteKind;
+use crate::conflict::{StepKind, WriteKind};
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, replace_references, store_reference};
 use crate::formula::stored::references;
@@ -77,6 +77,7 @@ impl SheetDocument {
         let (entries, attached) = (self.sort_log_writes(&here.rows, sort)?, self.attached_ranges(here));
 
         let mut edit = self.begin();
+        self.add_step(if pinned.is_empty() { StepKind::Sort } else { StepKind::SortPart }, sheet, range);
         self.mark_moving(&mut edit, sheet, true)?;
         self.write_attributes(&mut edit, sheet, Axis::Row, entries)?;
         self.undo_stacks.lock().record_sort(sheet, if pinned.is_empty() { Vec::new() } else { slots });
@@ -109,8 +110,10 @@ impl SheetDocument {
             here.cells().any(|(key, it)| is_inside(key) && here.with_relative_anchors(it, key).is_some());
         if !is_chained && used_columns_outside(here, list).is_empty() {
             let keys = rows.iter().filter_map(|row| here.rows.at(*row)).collect();
+            self.add_step(StepKind::RemoveDuplicates, sheet, list);
             return self.delete_by_keys(sheet, Axis::Row, keys);
         }
+        self.add_step(StepKind::RemoveRecords, sheet, list);
         let mut order = Vec::from_iter(list.first_row..=list.last_row);
         order.sort_by_key(|row| rows.contains(row));
         let mut edit = self.sort_rows(sheet, list, &order)?;

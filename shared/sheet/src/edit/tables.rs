@@ -6,6 +6,7 @@ use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_NAMES_MAX, TABLE_COLS_MAX, T
 
 use super::cells::shared_key;
 use super::{CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::rebase::Operation;
 use crate::{Axis, Cell, CellInput, CellKey, Sheet, SheetDocument, SheetEdit, SheetTable, formula};
 
@@ -166,6 +167,7 @@ impl SheetDocument {
             if table.range == before {
                 return Ok(());
             }
+            self.add_step(StepKind::Table, sheet, table.range);
             // Undo must not restore a table without its tag.
             self.prepare_growth(edit, name)?;
             return self.write_table(edit, sheet, &table);

@@ -19,7 +19,7 @@ use yrs::{ArrayRef, Map, Out, TransactionMut};
 use super::cells::shared_key;
 use super::dimensions::{DELETED, order_array};
 use super::{Axis, EditError};
-use crate::conflict::WriteKind;
+use crate::conflict::{StepKind, WriteKind};
 use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
@@ -92,8 +92,16 @@ impl SheetDocument {
         if step.moves && edit.is_partial {
             return Ok(edit);
         }
+        self.add_reverted_steps(&step.steps);
         self.prepare_to_repeat_operations(&mut edit, &step)?;
         let held = self.slots_to_hold(&step);
+        for (sheet, slots) in held.iter().filter(|_| step.adds) {
+            let Some(rows) = self.workbook.sheet(sheet).map(Sheet::rows) else { continue };
+            let positions = slots.iter().filter_map(|slot| rows.position(rows.arrangement().rows.row(*slot)));
+            if let Some(span) = positions.clone().min().zip(positions.max()) {
+                self.add_line_step(StepKind::Undo, sheet, Axis::Row, span);
+            }
+        }
         self.without_undo(|document| match step.reordering.take() {
             Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
             None => document.swap_entries(&mut edit, &mut step),
@@ -101,11 +109,15 @@ impl SheetDocument {
         if !step.writes.keys().any(|path| *path[0] == *RESOLVED_CONFLICTS) {
             self.resolve_conflicts_after_undo(&mut edit)?;
         }
+        let moves = step.moves;
         self.undo_stacks.lock().push_inverse(direction, step);
         for (sheet, slots) in held {
             if let Err(EditError::Broken(broken)) = self.hold_slots(&mut edit, &sheet, slots) {
                 return Err(broken);
             }
+        }
+        if !moves {
+            self.add_steps_for_changes(StepKind::Undo, &edit.changes);
         }
         Ok(edit)
     }

@@ -86,15 +86,20 @@ impl CellInput {
 }
 
 /// Returns the formula that a user means by typing `+B2+C2` or `-B2`, as on a numeric keypad. Returns `None`
-/// for any other input, such as a phone number or a list item.
-pub(crate) fn signed_formula(typed: &str) -> Option<String> {
+/// for any other input, such as a phone number or a list item. `is_name` recognizes defined names.
+pub(crate) fn signed_formula(typed: &str, is_name: impl Fn(&str) -> bool) -> Option<String> {
     let rest = typed.strip_prefix(['+', '-']).filter(|rest| !rest.starts_with(char::is_whitespace))?;
     let formula = format!("={typed}");
     let tokens = scan(rest).ok()?;
     let is_arithmetic = |token: &FormulaToken<'_>| {
         let FormulaToken::Text(text) = token else { return true };
-        let mut pieces = text.split_inclusive(|c: char| !c.is_alphanumeric() && c != '.');
-        pieces.all(|piece| piece.ends_with('(') || !piece.contains(char::is_alphabetic))
+        let is_separator = |c: char| !c.is_alphanumeric() && c != '.' && c != '_';
+        text.split_inclusive(is_separator).all(|piece| {
+            let is_function = piece.ends_with('(');
+            is_function
+                || !piece.contains(char::is_alphabetic)
+                || is_name(piece.trim_end_matches(is_separator))
+        })
     };
     let has_reference = tokens.iter().any(|token| matches!(token, FormulaToken::Reference { .. }));
     (has_reference && tokens.iter().all(is_arithmetic)).then_some(formula)

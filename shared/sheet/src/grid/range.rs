@@ -177,3 +177,8 @@ impl CellRange {
         parts.into_iter().flatten().collect()
     }
 }
+
+/// Returns the smallest range that contains these cells.
+pub(crate) fn bounding_range(cells: impl IntoIterator<Item = Position>) -> Option<CellRange> {
+    cells.into_iter().map(CellRange::cell).reduce(|one, other| one.bounding_union(&other))
+}

@@ -13,6 +13,7 @@ use crate::edit::{remap_moved_references, shared_key};
 use crate::formula::convert::current_address;
 use crate::formula::stored::references;
 use crate::grid::address::{AddressPart, Corner, Reference};
+use crate::grid::range::bounding_range;
 use crate::{Cell, CellRange, Position, Sheet, SheetId, Workbook};
 
 /// A logged cut, resolved to the current positions of its cells.
@@ -151,7 +152,8 @@ impl<'l> Cut<'l> {
             keys: cells.clone(),
             destinations: cells.values().cloned().collect(),
             filled: cells.values().filter(|key| !blank.contains(*key)).map(String::as_str).collect(),
-            bounds: bounding_range(positions.keys()).zip(bounding_range(positions.values())),
+            bounds: bounding_range(positions.keys().copied())
+                .zip(bounding_range(positions.values().copied())),
             positions,
         };
         if from.id() == to.id() && cut.positions.iter().all(|(old, new)| old.row == new.row) {
@@ -237,8 +239,4 @@ impl<'l> Cut<'l> {
         };
         Some(Reference { first: corner(old.first, new.first_row, new.first_col)?, last })
     }
-}
-
-fn bounding_range<'p>(positions: impl Iterator<Item = &'p Position>) -> Option<CellRange> {
-    positions.map(|at| CellRange::cell(*at)).reduce(|one, other| one.bounding_union(&other))
 }

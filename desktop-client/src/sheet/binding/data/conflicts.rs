@@ -5,7 +5,7 @@ use std::rc::Rc;
 use rustidocs_editor::Operation;
 
 use crate::sheet::binding::Binding;
-use crate::sheet::conflict_bar::ConflictEvent;
+use crate::sheet::conflicts::{self, ConflictEvent};
 
 impl Binding {
     /// Updates the conflict bar.
@@ -15,7 +15,7 @@ impl Binding {
             return;
         };
         let binding = Rc::downgrade(self);
-        self.parts.conflicts.show(conflicts, move |event| {
+        self.parts.conflicts.show(conflicts::list(&conflicts), move |event| {
             let Some(binding) = binding.upgrade() else { return };
             binding.end_typing();
             binding.focus();

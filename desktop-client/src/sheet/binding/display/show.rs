@@ -7,12 +7,12 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use rustidocs_calc::VisibleCells;
-use rustidocs_sheet::{CellKey, CellRange, Dimension, Sheet, SheetId, WorkbookChange};
+use rustidocs_sheet::{Cell, CellKey, CellRange, Dimension, Sheet, SheetId, Workbook, WorkbookChange};
 
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::{Binding, BindingEvent};
-use crate::sheet::grid::DisplayCell;
 use crate::sheet::grid::model::{COLUMN_WIDTH, ROW_HEIGHT};
+use crate::sheet::grid::{Align, DisplayCell};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::tabs::Tab;
 
@@ -116,7 +116,7 @@ impl Binding {
         self.clear_matches();
         self.update_formula_bar();
         self.show_peers();
-        self.show_cut_outline();
+        self.show_clipboard_outline();
         self.show_notes();
         self.show_comments();
         self.show_charts();
@@ -152,7 +152,7 @@ impl Binding {
         let active = at.map_or_else(Position::default, |(row, col)| Position { row, col });
         self.parts.grid.update(|model| {
             (model.merges, model.selection) = (merges, Selection::cell(active));
-            (model.pointed, model.hovered) = (None, None);
+            (model.pointed, model.hovered, model.entry_range) = (None, None, None);
             model.clear_extra_ranges();
         });
         self.show(&[WorkbookChange::Sheets]);
@@ -221,7 +221,6 @@ impl Binding {
         }
         let mut visible = VisibleCells::default();
         let filled = LoadedRegion::around(rows, cols, self.parts.grid.read(|model| model.marks.frozen));
-        let values = self.values.borrow();
         let merges = self.with_sheet(|_, sheet| sheet.merged_ranges().clone()).unwrap_or_default();
         // A filter may hide thousands of rows between two visible ones.
         let rows: Vec<usize> = self.parts.grid.read(|model| {
@@ -229,7 +228,7 @@ impl Binding {
             let frozen = model.rows.unhidden_indexes(0..filled.frozen.row.min(start));
             frozen.chain(model.rows.unhidden_indexes(start..end.min(model.rows.count()))).collect()
         });
-        let cells: Option<Vec<(Position, DisplayCell)>> = self.with_sheet(|_, sheet| {
+        let cells: Option<Vec<(Position, DisplayCell)>> = self.with_sheet(|workbook, sheet| {
             let Range { start, end } = filled.cols;
             let cols = (0..filled.frozen.col.min(start)).chain(start..end.min(sheet.cols().len()));
             // A merged cell's text is visible even if its first row or column is far off-screen or hidden.
@@ -246,10 +245,9 @@ impl Binding {
                 .flat_map(|row| cols.clone().map(move |col| Position { row: *row, col }))
                 .filter(|at| !before.contains(at.row, at.col))
                 .chain(outside.into_iter().map(|(row, col)| Position { row, col }))
-                .filter_map(|at| Some((at, values.render(sheet, sheet.key_at(at.row, at.col)?)?.into())))
+                .filter_map(|at| Some((at, self.render(workbook, sheet, sheet.key_at(at.row, at.col)?)?)))
                 .collect()
         });
-        drop(values);
         self.filled.replace(LoadedRegion { visible, ..filled.clone() });
         self.request_formats();
         self.parts.grid.update(|model| {
@@ -257,6 +255,21 @@ impl Binding {
             model.cells.extend(cells.unwrap_or_default());
             model.merges = merges;
         });
+    }
+
+    /// Switches between showing formulas and their results.
+    pub(crate) fn toggle_formulas(&self) {
+        self.shows_formulas.set(!self.shows_formulas.get());
+        self.load_cells(true);
+    }
+
+    fn render(&self, workbook: &Workbook, sheet: &Sheet, key: CellKey) -> Option<DisplayCell> {
+        let cell = self.values.borrow().render(sheet, key).map(DisplayCell::from);
+        if !self.shows_formulas.get() || !matches!(sheet.cell(key), Some(Cell::Formula(_))) {
+            return cell;
+        }
+        let text = workbook.input_text(sheet, key).into();
+        Some(DisplayCell { text, align: Align::Left, number: None, error: false, ..cell.unwrap_or_default() })
     }
 
     /// Requests the conditional formats of the loaded cells, and updates the calculation indicator.
@@ -272,20 +285,20 @@ impl Binding {
         if keys.is_empty() {
             return;
         }
-        let (values, filled) = (self.values.borrow(), self.filled.borrow());
+        let filled = self.filled.borrow();
         let mut used = self.parts.grid.read(|model| model.used);
         let cells: Vec<(Position, Option<DisplayCell>)> = self
-            .with_sheet(|_, sheet| {
+            .with_sheet(|workbook, sheet| {
                 let place = |key: &CellKey| {
                     let (row, col) = sheet.position(*key)?;
                     used = Position { row: used.row.max(row + 1), col: used.col.max(col + 1) };
                     let drawn = filled.contains(row, col);
-                    drawn.then(|| (Position { row, col }, values.render(sheet, *key).map(DisplayCell::from)))
+                    drawn.then(|| (Position { row, col }, self.render(workbook, sheet, *key)))
                 };
                 keys.iter().filter_map(place).collect()
             })
             .unwrap_or_default();
-        drop((values, filled));
+        drop(filled);
         self.parts.grid.update(|model| {
             model.used = used;
             for (at, shown) in cells {

@@ -7,6 +7,7 @@ use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_editor::outcome::ClipboardContent;
+use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Gesture, Operation};
 use rustidocs_sheet::{Cell, CellRange, PasteMode, Sheet, SheetId};
 
@@ -30,11 +31,18 @@ impl Binding {
     /// Copies the selected cells. If `cut` is true, they are marked as cut but stay in place until pasted.
     pub(crate) fn copy(self: &Rc<Self>, cut: bool) {
         let has_formulas = |sheet: &Sheet| sheet.cells().any(|(_, cell)| matches!(cell, Cell::Formula(_)));
-        let copy = move |it: &Rc<Self>, cells: Selection| it.run(Gesture::Copy { range: cells.into(), cut });
+        let copy = move |it: &Rc<Self>, cells: Selection| {
+            let sheet = it.shown.borrow().clone();
+            let outlined = it.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, cells)).flatten();
+            it.run_with_callback(&sheet, Gesture::Copy { range: cells.into(), cut }.into(), move |it| {
+                it.outlined.replace(outlined.filter(|_| !cut));
+                it.show_clipboard_outline();
+            });
+        };
         match self.with_sheet(|_, sheet| has_formulas(sheet)) {
             // Outdated results would be pasted as values.
-            Some(true) => self.with_values(self.selection(), move |it, _, cells| copy(it, cells)),
-            _ => copy(self, self.selection()),
+            Some(true) => self.with_values(self.selected_cells(), move |it, _, cells| copy(it, cells)),
+            _ => copy(self, self.selected_cells()),
         }
     }
 
@@ -48,11 +56,20 @@ impl Binding {
         }
     }
 
-    /// Draws an outline around the cells that were cut.
-    pub(crate) fn show_cut_outline(&self) {
-        let copied = self.copied.borrow();
-        let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();
-        self.parts.grid.set_field(|model| &mut model.cut, range.map(Selection::from));
+    /// Draws an outline around the cells that were copied or cut.
+    pub(crate) fn show_clipboard_outline(&self) {
+        let (copied, outlined) = (self.copied.borrow(), self.outlined.borrow());
+        let cells = self.with_sheet(|_, sheet| match &*outlined {
+            Some(cells) => cells.positions(sheet).filter(|_| cells.sheet == *sheet.id()),
+            None => copied.as_ref()?.cut_range(sheet).map(Selection::from),
+        });
+        self.parts.grid.set_field(|model| &mut model.copied, cells.flatten());
+    }
+
+    /// Cut cells keep their outline, because pasting would still move them.
+    pub(crate) fn hide_copy_outline(&self) {
+        self.outlined.take();
+        self.show_clipboard_outline();
     }
 
     /// Pastes from the system clipboard. Prefers cells copied in this app, then an HTML table, then plain

@@ -42,6 +42,7 @@ impl Binding {
         }
 
         let is_restoring = matches!(operation, Operation::Gesture(Gesture::RestoreFilter(_)));
+        let moves_target = moves_keyboard_target(&operation);
         let has_formula = operation.formula().is_some();
         let places = match operation {
             Operation::Gesture(Gesture::Undo | Gesture::Redo) => OrderSnapshot::ANY,
@@ -78,7 +79,30 @@ impl Binding {
                 },
             );
         };
-        if is_edit { self.edit_when_idle(places, run) } else { self.when_idle(places, run) }
+        if is_edit {
+            self.edit_when_idle(places, run)
+        } else {
+            self.when_idle(places, run)
+        }
+        if moves_target && self.is_busy() {
+            self.hold_keys();
+        }
+    }
+
+    /// Buffers keystrokes until all queued commands have finished.
+    fn hold_keys(self: &Rc<Self>) {
+        // A message to the window would arrive after the next key.
+        let _ = self.parts.grid.activate_action("win.hold-keys", None);
+        self.key_holds.set(self.key_holds.get() + 1);
+        self.when_idle(OrderSnapshot::ANY, |binding| {
+            binding.key_holds.set(binding.key_holds.get() - 1);
+            (binding.report)(BindingEvent::KeysReleased);
+        });
+    }
+
+    /// Returns true while keystrokes must wait for a command.
+    pub(in crate::sheet) fn holds_keys(&self) -> bool {
+        self.key_holds.get() > 0
     }
 
     /// Runs a short operation, blocking if a background job is using the document. The caller is responsible
@@ -135,7 +159,7 @@ impl Binding {
             self.load_cells(true);
             self.show_charts();
         }
-        self.show_cut_outline();
+        self.show_clipboard_outline();
 
         for notice in notices {
             let can_undo = matches!(notice, CommandNotice::Extended(_) | CommandNotice::Removed(1..));
@@ -226,6 +250,19 @@ impl Binding {
             self.handle_grid_event(GridEvent::Selected(next));
         }
     }
+}
+
+/// Returns true if an operation can change which sheet or cell the next keystrokes reach.
+fn moves_keyboard_target(operation: &Operation) -> bool {
+    !matches!(
+        operation,
+        Operation::Type { .. }
+            | Operation::Paste { .. }
+            | Operation::Clear { .. }
+            | Operation::Format { .. }
+            | Operation::Resize { .. }
+            | Operation::Gesture(Gesture::Copy { .. } | Gesture::Print | Gesture::RestoreFilter(_))
+    )
 }
 
 /// Returns a user-facing message explaining why a command was rejected.

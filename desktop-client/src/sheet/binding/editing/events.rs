@@ -9,7 +9,7 @@ use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, CellRange, InputContext};
 
 use crate::sheet::binding::{Binding, BindingEvent};
-use crate::sheet::grid::{GridEvent, GridPart};
+use crate::sheet::grid::{GridEvent, GridPart, Model};
 use crate::sheet::selection::{Direction, Selection};
 use crate::ui::weak;
 
@@ -32,6 +32,7 @@ impl Binding {
         let on_outcome = weak::handler(self, Binding::handle_edit_outcome);
         self.parts.editor.connect_outcome(self.parts.bar.content(), take, on_outcome);
         self.attach_help();
+        self.attach_completion();
         self.attach_names();
     }
 
@@ -86,12 +87,17 @@ impl Binding {
 
     /// The selected cells.
     pub(crate) fn range(&self) -> CellRange {
-        self.selection().range()
+        self.selected_cells().range()
     }
 
     /// The selected cells, as a reference for commands.
     pub(crate) fn range_ref(&self) -> RangeRef {
-        self.selection().into()
+        self.selected_cells().into()
+    }
+
+    /// The cells that commands apply to. See [`Model::selected_cells`].
+    pub(crate) fn selected_cells(&self) -> Selection {
+        self.parts.grid.read(Model::selected_cells)
     }
 
     /// Moves the selection to the edge of a block of filled cells.

@@ -13,7 +13,7 @@ use super::commands::rejection_message;
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::cell_editor::CellEditOutcome;
-use crate::sheet::selection::{Position, Selection};
+use crate::sheet::selection::Position;
 
 /// Maximum text size, in bytes, that is guaranteed to fit in an entry widget. GTK truncates at 65,535.
 const ENTRY_BYTES_MAX: usize = 65_530;
@@ -35,8 +35,10 @@ impl Binding {
         // Clicking the active cell takes focus from the formula bar, whose text must not be lost.
         self.end_typing();
         let active = self.parts.grid.read(|model| model.selection.active);
-        let selected = self.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selection()));
-        self.parts.grid.select(Selection::cell(active));
+        let selected =
+            self.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selected_cells()));
+        self.parts.grid.activate_within(self.selected_cells(), active);
+        self.hide_copy_outline();
         self.selected_before_typing.replace(selected.flatten());
 
         if typed.is_some() {
@@ -99,9 +101,10 @@ impl Binding {
                 self.replica.borrow().workbook().sheet(&cells.sheet).and_then(|it| cells.positions(it))
             }
             // An edit in the formula bar leaves the selection as it is.
-            None => {
-                home.as_ref().filter(|(sheet, _)| *sheet == *self.shown.borrow()).map(|_| self.selection())
-            }
+            None => home
+                .as_ref()
+                .filter(|(sheet, _)| *sheet == *self.shown.borrow())
+                .map(|_| self.selected_cells()),
         };
         let Some(selection) = selection.filter(|selection| !selection.is_single() && self.editable.get())
         else {
@@ -109,13 +112,18 @@ impl Binding {
         };
 
         self.update_references();
-        let text = self.parts.text.text().to_string();
+        let text = self.typed_text();
         self.end_edit();
         self.return_to_edited_cell(home);
         self.focus();
-        self.parts.grid.select(selection);
+        let active = self.selection().active;
+        if active == selection.active {
+            self.parts.grid.select(selection);
+        } else {
+            self.parts.grid.activate_within(selection, active);
+        }
         self.update_formula_bar();
-        self.run(Gesture::TypeInto { range: selection.into(), text });
+        self.run(Gesture::TypeInto { range: selection.into(), text, cell: Some(active.into()) });
     }
 
     /// Ends the current edit, for example when the user clicks another cell.
@@ -151,7 +159,7 @@ impl Binding {
     /// Commits the editor's text. Returns false on failure.
     fn commit(self: &Rc<Self>) -> bool {
         self.update_references();
-        let typed = self.parts.text.text().to_string();
+        let typed = self.typed_text();
         // If the user changed nothing, concurrent remote changes to the cell are preserved.
         let is_changed = self.offered.borrow().as_deref() != Some(&typed);
         let Some((sheet, at, before)) = self.current_target() else {

@@ -74,8 +74,13 @@ impl Binding {
             letter.set_end_index(mark.text.end as u32);
             letters.insert(letter);
         }
-        self.parts.editor.entry().set_attributes(&letters);
-        self.parts.bar.content().set_attributes(&letters);
+        for entry in [self.parts.editor.entry(), self.parts.bar.content()] {
+            // While a completion is being replaced, the caret is beyond the text, and Pango would warn.
+            let has_colors = entry.attributes().is_some_and(|old| !old.attributes().is_empty());
+            if has_colors || !marks.is_empty() {
+                entry.set_attributes(&letters);
+            }
+        }
         // The editor grows with its text.
         self.parts.editor.widget().queue_resize();
         let shown = self.shown.borrow().clone();

@@ -1,4 +1,4 @@
-//! `/documents/{id}/conflicts`: values that were overwritten or deleted by concurrent edits.
+//! `/documents/{id}/conflicts`: values and text that concurrent edits have overwritten or garbled.
 
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -21,8 +21,9 @@ pub(crate) struct ListQuery {
     locale: Option<String>,
 }
 
-/// Lists the unresolved conflicts. Use the `resolve_conflicts` command to resolve them. Requires write
-/// access, because conflicts contain deleted values.
+/// Lists the unresolved conflicts. Resolve them with the `resolve_conflicts` command in a spreadsheet, and
+/// with `resolve_conflict` in a text document. Requires write access, because conflicts contain deleted
+/// values.
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery, PageQuery),
     responses((status = 200, description = "The list of conflicts.", body = ConflictList)))]

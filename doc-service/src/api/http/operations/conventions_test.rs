@@ -22,7 +22,7 @@ fn resolve<'a>(api: &'a Value, schema: &'a Value) -> &'a Value {
 fn properties(api: &Value, schema: &Value) -> Map<String, Value> {
     let schema = resolve(api, schema);
     let mut all = schema["properties"].as_object().cloned().unwrap_or_default();
-    for part in schema["allOf"].as_array().into_iter().flatten() {
+    for part in ["allOf", "oneOf"].into_iter().filter_map(|keyword| schema[keyword].as_array()).flatten() {
         all.extend(properties(api, part));
     }
     all

@@ -60,7 +60,7 @@ impl Offsets {
         self.mapped = None;
         self.search = None;
         self.inserts_crlf = command.inserted_text().contains("\r\n");
-        let has_place = !matches!(command, TextCommand::Append { .. });
+        let has_place = !matches!(command, TextCommand::Append { .. } | TextCommand::ResolveConflict { .. });
         let edit = (has_place && self.alignment.is_some())
             .then(|| (text.text_without_embeds(), command.inserted_text().to_owned()));
         let Some((at, length)) = command.offset_mut() else {

@@ -45,6 +45,8 @@ impl SheetSession {
             client.invalidate_cell(at);
         }
 
+        client.stale.view |= matches!(command.operation, Operation::Gesture(Gesture::EnterCells { .. }));
+
         let is_restoring = matches!(command.operation, Operation::Gesture(Gesture::RestoreFilter(_)));
         let outcome =
             match rustidocs_editor::apply(&mut self.document, &self.values, &mut client.user, command) {
@@ -111,6 +113,7 @@ impl SheetSession {
                 Gesture::Fill { .. }
                 | Gesture::AutofillDown { .. }
                 | Gesture::TypeInto { .. }
+                | Gesture::EnterCells { .. }
                 | Gesture::AutoSum { .. },
             ) => LONG_MESSAGE_BYTES_MAX,
             _ => COMMAND_BYTES_MAX,

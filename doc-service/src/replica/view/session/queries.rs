@@ -11,6 +11,7 @@ use rustidocs_sheet::{Axis, EditError, Locale, Position, Sheet, Workbook};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 
 use super::super::client::BrowserViewport;
+use super::super::download::PartSource;
 use super::super::request::{BrowserRequest, TableQuery, ViewRequest};
 use super::super::search::Search;
 use super::super::tables::{Columns, FilterChoices, TableUpdate};
@@ -64,6 +65,10 @@ impl SheetSession {
         layout_id: Option<u64>,
         request: ViewRequest,
     ) -> Result<(), CommandRejection> {
+        let is_calculated = self.has_computed(self.generation());
+        if matches!(request, ViewRequest::Download { .. }) {
+            self.on_computed();
+        }
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
         self.document.set_input_context(client.user.context);
         self.document.set_personal_filters(&client.user.own_filters);
@@ -134,6 +139,15 @@ impl SheetSession {
                 let (text, marks) = followed.unwrap_or_else(|| (sent.clone(), marks.into()));
                 client.stale.draft =
                     Some(RebasedDraft { sent, sent_in: layout_id, text, marks, layout_id: now });
+            }
+            ViewRequest::Download { sheet, row } => {
+                // The client learns about a deleted sheet from the list of sheets.
+                let Some(sheet) = workbook.sheet(&sheet) else { return Ok(()) };
+                let values = &*self.values;
+                let used = *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));
+                let (layout_id, seen) = (self.layouts.current(workbook), self.document.seen_token().into());
+                let source = PartSource { workbook, values, layout_id, seen, is_calculated };
+                client.stale.download = Some(source.part(sheet, used, row));
             }
             ViewRequest::Table(query) => {
                 table_query(query, workbook, &self.values, &mut client.stale.tables)?

@@ -149,6 +149,7 @@ impl SheetSession {
         view_update.replaced = stale.replaced;
         view_update.notes = stale.notes.into();
         view_update.copied = stale.copied;
+        view_update.download = stale.download;
         view_update.draft = stale.draft;
         let layout = Some(self.layouts.current(workbook));
         view_update.layout_id =

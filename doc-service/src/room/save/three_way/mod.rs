@@ -4,9 +4,11 @@
 //!
 //! - `lines`: finds each line in a later version. `comparison`: the changes between two versions.
 //! - `moves`: merges changes to lines that were moved. This file combines all other changes.
+//! - `marks`: locates the conflicts in the merged text.
 
 mod comparison;
 mod lines;
+mod marks;
 #[cfg(test)]
 mod meaning_tests;
 mod moves;
@@ -22,6 +24,7 @@ use utoipa::ToSchema;
 pub(crate) use self::comparison::is_word_part;
 use self::comparison::{Change, Comparison};
 use self::lines::split_lines;
+pub(super) use self::marks::mark;
 use self::moves::LineNumbers;
 use super::changes::Hunk;
 
@@ -32,12 +35,12 @@ pub(crate) struct Merged {
     pub(crate) text: String,
     /// The edits that turn the current text into the merged text.
     pub(crate) hunks: Vec<Hunk>,
-    pub(crate) conflicts: Vec<TextConflict>,
+    pub(crate) conflicts: Vec<WriteConflict>,
 }
 
 /// A passage that was changed both by a write and by someone else.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
-pub struct TextConflict {
+pub struct WriteConflict {
     /// The passage as the client read it.
     base: String,
     /// The passage as it is now.
@@ -117,14 +120,14 @@ pub(crate) fn edits(before: &str, after: &str) -> Vec<Hunk> {
 }
 
 /// Lists the changes from `older` to `newer` that `written` does not contain unchanged.
-pub(super) fn overwritten_changes(older: &str, newer: &str, written: &str) -> Vec<TextConflict> {
+pub(super) fn overwritten_changes(older: &str, newer: &str, written: &str) -> Vec<WriteConflict> {
     let overwrites = Comparison::new(newer, written).changes();
     let mut line_numbers = LineNumbers::new(older);
     let describe = |change: Change| {
         let first = overwrites.partition_point(|overwrite| overwrite.old.end < change.new.start);
         let end = overwrites.partition_point(|overwrite| overwrite.old.start <= change.new.end);
         let touching = overwrites.get(first..end)?;
-        Some(TextConflict {
+        Some(WriteConflict {
             written: written[touching.first()?.new.start..touching.last()?.new.end].to_owned(),
             line: line_numbers.at(change.old.start),
             base: older[change.old].to_owned(),
@@ -137,9 +140,9 @@ pub(super) fn overwritten_changes(older: &str, newer: &str, written: &str) -> Ve
     changes.into_iter().filter_map(describe).take(OVERWRITTEN_CHANGES_MAX).collect()
 }
 
-impl TextConflict {
+impl WriteConflict {
     /// Returns true if both conflicts are about the same passage.
-    pub(super) fn overlaps(&self, other: &TextConflict) -> bool {
+    pub(super) fn overlaps(&self, other: &WriteConflict) -> bool {
         self.line == other.line && self.current.contains(other.current.trim())
     }
 
@@ -157,7 +160,7 @@ impl<'a> Side<'a> {
 }
 
 /// Applies the changes of both sides to the base. Returns the text and the conflicts.
-fn combine(base: &str, sides: &[Side<'_>; 2]) -> (String, Vec<TextConflict>) {
+fn combine(base: &str, sides: &[Side<'_>; 2]) -> (String, Vec<WriteConflict>) {
     let texts = sides.each_ref().map(|side| side.comparison.new);
     let mut conflicts = moves::contested_lines(base, sides);
     let mut line_numbers = LineNumbers::new(base);
@@ -167,7 +170,7 @@ fn combine(base: &str, sides: &[Side<'_>; 2]) -> (String, Vec<TextConflict>) {
         if group.is_conflict(base) {
             let [current, written] = group.versions(base, texts).map(str::to_owned);
             let line = line_numbers.at(group.span.start);
-            conflicts.push(TextConflict {
+            conflicts.push(WriteConflict {
                 base: base[group.span.clone()].to_owned(),
                 current,
                 line,

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::comparison::Change;
 use super::lines::LineMatching;
-use super::{Side, TextConflict, combine};
+use super::{Side, WriteConflict, combine};
 
 /// The three texts of a merge, in which some lines have been merged already.
 #[derive(Debug, Default)]
@@ -13,7 +13,7 @@ pub(super) struct Prepared {
     pub(super) current: String,
     pub(super) written: String,
     /// The conflicts within those lines.
-    pub(super) conflicts: Vec<TextConflict>,
+    pub(super) conflicts: Vec<WriteConflict>,
 }
 
 /// Finds the lines that one side has edited, in a passage that the other side has rearranged. Each of them is
@@ -48,7 +48,7 @@ pub(super) fn carry_edits(base: &str, sides: &[Side<'_>; 2]) -> Option<Prepared>
             continue;
         }
         let line = line_numbers.at(old.start);
-        conflicts.extend(found.into_iter().map(|conflict| TextConflict { line, ..conflict }));
+        conflicts.extend(found.into_iter().map(|conflict| WriteConflict { line, ..conflict }));
         for (list, version) in replacements.iter_mut().zip([*old, versions[0], versions[1]]) {
             list.push((version.start, version.end(), text.clone()));
         }
@@ -85,7 +85,7 @@ fn replace(text: &str, mut replacements: Vec<(usize, usize, String)>) -> String 
 
 /// Finds the lines that one side has moved, and that the other side has deleted, reordered, or
 /// continued with a new line. These changes need not overlap, but they contradict each other.
-pub(super) fn contested_lines(base: &str, sides: &[Side<'_>; 2]) -> Vec<TextConflict> {
+pub(super) fn contested_lines(base: &str, sides: &[Side<'_>; 2]) -> Vec<WriteConflict> {
     let [current, written] = sides;
     let mut line_numbers = LineNumbers::new(base);
     let mut conflicts = Vec::new();
@@ -98,7 +98,7 @@ pub(super) fn contested_lines(base: &str, sides: &[Side<'_>; 2]) -> Vec<TextConf
             let lines = side.new[counterpart.line..].iter().take(2);
             Vec::from_iter(lines.map(|line| line.text)).join("\n")
         };
-        conflicts.push(TextConflict {
+        conflicts.push(WriteConflict {
             base: old.text.to_owned(),
             current: passage(&current.comparison.lines),
             line: line_numbers.at(old.start),

@@ -43,7 +43,7 @@ fn overlapping_changes_are_reported_with_both_versions() {
     ] {
         let found = merge(base, current, written).conflicts;
         let [base, current, written] = expected.map(str::to_owned);
-        assert_eq!(found, [TextConflict { base, current, line, written }]);
+        assert_eq!(found, [WriteConflict { base, current, line, written }]);
     }
 }
 

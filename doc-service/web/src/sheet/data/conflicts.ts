@@ -1,12 +1,9 @@
-// The bar below the grid that lists conflicts until a user resolves them.
+// Lists a spreadsheet's conflicts below the grid.
 
 import { conflicts as messages } from '../../messages/conflicts'
-import { fill, h, setText } from '../../ui/dom'
+import { type Choice, ConflictBar, type ConflictRow, shorten } from '../../ui/conflict-bar'
 import { sheetPrefix } from '../names'
 import type { Conflict, ConflictSide, Conflicts } from '../protocol'
-
-/** The maximum length of a value on a button, in characters. */
-const LABEL_CHARS_MAX = 12
 
 interface Handlers {
   /** Selects a cell by address, such as `Sheet1!B2`. */
@@ -14,12 +11,9 @@ interface Handlers {
   resolve: (conflicts: string[], keep: ConflictSide) => void
 }
 
-/** The bar. It is hidden while there are no conflicts. */
-export class ConflictBar {
-  private readonly title = h('strong', { role: 'status' })
-  private readonly bulk = h('div')
-  private readonly list = h('ul', { tabindex: 0 })
-  readonly element = h('div', { class: 'conflicts', hidden: true }, h('div', {}, this.title, this.bulk), this.list)
+export class SheetConflicts {
+  private readonly bar = new ConflictBar()
+  readonly element = this.bar.element
   private state: Conflicts = { conflicts: [], total: 0 }
   private canWrite = false
 
@@ -31,47 +25,42 @@ export class ConflictBar {
     this.state = state
     this.canWrite = canWrite
     const ids = state.conflicts.map(({ id }) => id)
-    this.element.hidden = state.total === 0
-    setText(this.title, messages.title(state.total))
-    fill(this.bulk, ids.length > 1 && this.buttons(ids, messages.restoreAll(ids.length), messages.keepAll(ids.length)))
-    fill(this.list, ...state.conflicts.map(conflict => this.row(conflict)))
+    const bulk = [
+      this.choice(messages.restoreAll(ids.length), ids, 'lost'),
+      this.choice(messages.keepAll(ids.length), ids, 'current'),
+    ]
+    const rows = state.conflicts.map(conflict => this.row(conflict))
+    this.bar.show(rows, canWrite, ids.length > 1 ? bulk : [], state.total)
   }
 
-  private row({ id, sheet, cell, deleted, moved, lost, current, can_keep_both: canKeepBoth }: Conflict): HTMLElement {
-    const address = cell === null ? sheet : sheetPrefix(sheet) + cell
-    const isNotice = moved !== null && lost.value === ''
-    const cause = isNotice ? moved : moved !== null ? 'torn' : deleted
-    const sentence = messages[cause ?? (current.value === '' ? 'cleared' : 'replaced')]({
-      lost: lost.value,
-      author: lost.author || messages.someone,
-      current: current.value,
-      other: current.author || messages.someone,
-    })
+  private row(conflict: Conflict): ConflictRow {
+    const { id, sheet, cell, lost, current, can_keep_both: canKeepBoth } = conflict
+    const place = cell === null ? sheet : sheetPrefix(sheet) + cell
     const keep = current.value === '' ? messages.discard : messages.keep(shorten(current.value))
-    return h(
-      'li',
-      {},
-      h(
-        'button',
-        { type: 'button', class: 'conflict-cell', disabled: cell === null, onclick: () => this.on.goTo(address) },
-        address,
-      ),
-      h('span', {}, sentence),
-      isNotice
-        ? this.buttons([id], '', messages.dismiss)
-        : this.buttons([id], messages.restore(shorten(lost.value)), keep, canKeepBoth),
-    )
+    const choices = isNotice(conflict)
+      ? [this.choice(messages.dismiss, [id], 'current')]
+      : [this.choice(messages.restore(shorten(lost.value)), [id], 'lost'), this.choice(keep, [id], 'current')]
+    if (canKeepBoth) choices.push(this.choice(messages.keepBoth, [id], 'both'))
+    return { place, go: cell === null ? undefined : () => this.on.goTo(place), sentence: describe(conflict), choices }
   }
 
-  private buttons(ids: string[], restore: string, keep: string, canKeepBoth = false): HTMLElement | false {
-    const button = (label: string, side: ConflictSide): HTMLElement =>
-      h('button', { type: 'button', onclick: () => this.on.resolve(ids, side) }, label)
-    const choices = [restore !== '' && button(restore, 'lost'), button(keep, 'current')]
-    return this.canWrite && h('div', { class: 'conflict-actions' }, ...choices, canKeepBoth && button(messages.keepBoth, 'both'))
+  private choice(label: string, ids: string[], side: ConflictSide): Choice {
+    return [label, () => this.on.resolve(ids, side)]
   }
 }
 
-function shorten(value: string): string {
-  const characters = [...value]
-  return characters.length > LABEL_CHARS_MAX ? `${characters.slice(0, LABEL_CHARS_MAX).join('')}…` : value
+/** True if there is nothing to restore. An offline copy from an earlier release has no `actions`. */
+const isNotice = ({ moved, actions = [], lost }: Conflict): boolean => (moved !== null || actions.length > 0) && lost.value === ''
+
+function describe(conflict: Conflict): string {
+  const { deleted, moved, actions = [], lost, current } = conflict
+  const authors = { author: lost.author || messages.someone, other: current.author || messages.someone }
+  const [first, second] = actions.map(kind => messages.actionNames[kind])
+  if (first !== undefined && second !== undefined) return messages.actions({ ...authors, first, second })
+  const cause = moved === null ? deleted : isNotice(conflict) ? moved : 'torn'
+  return messages[cause ?? (current.value === '' ? 'cleared' : 'replaced')]({
+    ...authors,
+    lost: lost.value,
+    current: current.value,
+  })
 }

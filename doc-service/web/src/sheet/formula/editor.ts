@@ -34,6 +34,8 @@ interface Handlers {
   onEnd: (target: Target, step: Step, key: string) => void
   /** Called for a key that may select the cells to reference. Returns false if it is no navigation key. */
   pointWith: (event: KeyboardEvent) => boolean
+  /** Returns the entry in the cell's column that starts with this text, if there is only one. */
+  complete: (target: Target, typed: string) => string | undefined
   /** Called when the formula bar has focus but the cell's content has not loaded yet. */
   needsContent: () => void
   /** Called when the field needs to be repositioned. */
@@ -75,10 +77,17 @@ export class Editor {
   /** True if the cell's content is missing and cannot be loaded now. */
   private isLocked = false
   private caretSeen = 0
+  /** The latest completion: the text in the field, and the entry with its own case. */
+  private completion: { text: string; entry: string } | undefined
 
   constructor(private readonly on: Handlers) {
     for (const field of [this.bar, this.field]) {
-      field.addEventListener('input', () => this.onInput(field))
+      field.addEventListener('input', event => {
+        const { inputType, isComposing } = event as InputEvent
+        this.completion = undefined
+        if (inputType === 'insertText' && !isComposing) this.complete()
+        this.onInput(field)
+      })
       field.addEventListener('keydown', event => this.onKeyDown(event))
       field.addEventListener('keyup', () => this.onCaretMove(field))
       field.addEventListener('click', () => this.onCaretMove(field))
@@ -136,14 +145,15 @@ export class Editor {
     this.field.focus()
     this.field.setSelectionRange(this.field.value.length, this.field.value.length)
     this.help.show(this.field)
+    if (text !== null) this.complete()
   }
 
   /** Reopens the editor with input that was rejected. */
   reopen(target: Target, text: string): void {
     this.target = target
     this.offered = null
-    this.begin(text)
-    this.mode = 'change'
+    this.set(text)
+    this.begin(null)
   }
 
   /** Positions the field over its cell. It grows with its text, up to `most` pixels wide. */
@@ -163,7 +173,7 @@ export class Editor {
   /** Commits the input and moves the selection. */
   enter(step: Step = null, key = ''): void {
     if (!this.isEditing || this.target === null) return
-    const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
+    const [target, text, isNew] = [this.target, this.typedText, this.mode === 'replace']
     this.stop()
     // Skip the commit if nothing changed, to preserve other users' edits. Retyped input is always committed,
     // because a string can look identical to a number.
@@ -175,7 +185,7 @@ export class Editor {
   private enterIntoSelection(): void {
     const { target } = this
     if (target?.range === undefined) return this.enter()
-    const text = this.bar.value
+    const text = this.typedText
     this.stop()
     this.on.enterInto(target, target.range, text)
     this.on.onEnd(target, null, '')
@@ -255,6 +265,22 @@ export class Editor {
     return this.field.hidden ? this.bar : this.field
   }
 
+  private get typedText(): string {
+    return this.completion?.text === this.bar.value ? this.completion.entry : this.bar.value
+  }
+
+  /** Adds the rest of a matching entry. It is selected, so the next key replaces or deletes it. */
+  private complete(): void {
+    const { value: typed, selectionStart } = this.field
+    const isAtEnd = this.mode === 'replace' && document.activeElement === this.field && selectionStart === typed.length
+    const entry = isAtEnd && this.target !== null ? this.on.complete(this.target, typed) : undefined
+    if (entry === undefined) return
+    this.completion = { text: typed + entry.slice(typed.length), entry }
+    this.set(this.completion.text)
+    this.field.setSelectionRange(typed.length, entry.length)
+    this.on.onResize()
+  }
+
   private get caret(): number {
     return this.focused.selectionStart
   }
@@ -273,6 +299,7 @@ export class Editor {
 
   private stop(): void {
     this.mode = 'idle'
+    this.completion = undefined
     this.isEarly = false
     this.pointed = null
     this.field.hidden = true

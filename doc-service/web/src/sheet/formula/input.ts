@@ -9,9 +9,12 @@ import { hasIds, type Model, type Selection } from '../model'
 import { cellName } from '../names'
 import type { SheetConnection } from '../sync/connection'
 import type { PendingRequests } from '../sync/pending-requests'
-import type { Command, Range, SheetRequest, Update } from '../sync/requests'
+import { type CellPosition, type Command, inputsOf, type Range, type SheetRequest, type Update } from '../sync/requests'
 import type { Editor, Target } from './editor'
 import type { References } from './references'
+
+/** The maximum number of values in the description of a command. */
+const DESCRIBED_CELLS_MAX = 20
 
 interface Page {
   model: Model
@@ -20,13 +23,14 @@ interface Page {
   references: References
   answers: PendingRequests
   connection: () => SheetConnection
-  /** A token from the service that identifies the values currently displayed. */
-  seen: () => string | undefined
+  /** A token from the service that identifies the value that a cell displays. */
+  seen: (at: CellPosition) => string | undefined
   canWrite: () => boolean
   dispatch: (command: Command) => boolean
   request: (request: SheetRequest) => void
   select: (selection: Selection, reveals: boolean) => void
   notify: (text: string) => void
+  hideCopyOutline: () => void
 }
 
 /** Text that the user entered in a cell. */
@@ -62,9 +66,9 @@ export class CellInput {
 
   private activeTarget(): Target {
     const { model } = this.page
-    const { view, activeCell, selection, layout } = model
-    const range = String(selection.active) === String(selection.extent) ? undefined : model.range()
-    return { sheet: view.sheet, cell: activeCell, at: selection.active, range, layout, seen: this.page.seen() }
+    const { view, activeCell, selection, selectedCells, layout } = model
+    const range = String(selectedCells.active) === String(selectedCells.extent) ? undefined : model.range()
+    return { sheet: view.sheet, cell: activeCell, at: selection.active, range, layout, seen: this.page.seen(selection.active) }
   }
 
   /**
@@ -100,10 +104,10 @@ export class CellInput {
     this.showInput(command)
   }
 
-  /** Sends input for all the cells in a range. While offline, only the active cell gets it. */
+  /** Sends input for all the cells in a range. If that is not possible offline, only the active cell gets it. */
   enterInto(target: Target, range: Range, text: string): void {
-    const { sheet, layout, seen } = target
-    const isSent = this.page.dispatch({ do: 'type_into', sheet, range, text, layout_id: layout, seen })
+    const { sheet, cell, layout, seen } = target
+    const isSent = this.page.dispatch({ do: 'type_into', sheet, range, cell, text, layout_id: layout, seen })
     if (isSent) this.entered.set(this.page.connection().last, { target, text })
     else this.enter(target, text)
   }
@@ -117,24 +121,27 @@ export class CellInput {
   describe(command: Command): string {
     const { model } = this.page
     if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
-    if (command.do !== 'type') return messages.kept.resize
+    const inputs = inputsOf(command)
+    if (inputs[0] === undefined) return messages.kept.resize
     const sheet = model.tabs.find(({ id }) => id === command.sheet)?.name ?? ''
-    const at = command.sheet === model.view.sheet ? model.position(command.cell) : null
-    return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
+    const at = command.sheet === model.view.sheet ? model.position(inputs[0][0]) : null
+    const texts = inputs.slice(0, DESCRIBED_CELLS_MAX).map(([, text]) => text || messages.kept.cleared)
+    return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${texts.join(', ')}${inputs.length > texts.length ? ', …' : ''}`
   }
 
-  /** Shows input optimistically until the service updates its cell. */
+  /** Shows input optimistically until the service updates its cells. */
   showInput(command: Command): void {
     const { model } = this.page
-    if (command.do !== 'type') return
-    const { sheet, text } = command
-    const at = model.position(command.cell)
-    // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
-    // was lost.
-    if (at === null || sheet !== model.view.sheet || (text.startsWith('=') && this.page.connection().isOpen)) return
-    const { typed: _1, long: _2, ...known } = model.cell(...at) ?? { at }
-    model.put({ ...known, text })
-    this.page.grid.draw(true)
+    if (command.sheet !== model.view.sheet) return
+    for (const [cell, text] of inputsOf(command)) {
+      const at = model.position(cell)
+      // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
+      // was lost.
+      if (at === null || (text.startsWith('=') && this.page.connection().isOpen)) continue
+      const { typed: _1, long: _2, ...known } = model.cell(...at) ?? { at }
+      model.put({ ...known, text })
+      this.page.grid.draw(true)
+    }
   }
 
   /** Edits the active cell, starting from `text` or else from its content once loaded. */
@@ -142,6 +149,7 @@ export class CellInput {
     const { editor } = this.page
     if (!this.page.canWrite()) return
     this.page.grid.reveal(this.page.model.selection.active)
+    this.page.hideCopyOutline()
     if (text === null) this.withContent(() => editor.begin(null))
     else this.whenEditable(text, () => editor.begin(text))
   }

@@ -87,6 +87,19 @@ export function markUnloaded(element: HTMLElement, isUnloaded: boolean): void {
   setAttribute(element, 'aria-readonly', isUnloaded && 'true')
 }
 
+/** Marks a result that may be out of date. */
+export function markStale(element: HTMLElement, isStale: boolean): void {
+  if (element.hasAttribute('data-stale') === isStale) return
+  setAttribute(element, 'data-stale', isStale)
+  setAttribute(element, 'aria-description', isStale && messages.grid.stale)
+}
+
+/** Returns a cell that shows its formula instead of the result. Only the service has the text of a long one. */
+export function withFormula(cell: CellView | undefined): CellView | undefined {
+  if (cell === undefined || !cell.typed?.startsWith('=')) return cell
+  return { ...cell, text: cell.typed, align: 'left', number: false, error: false }
+}
+
 /** Font names that contain digits must be quoted, but generic font families must not be. */
 const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"$&"') ?? FONTS
 

@@ -7,7 +7,7 @@ import { type Model, type Rectangle, rectangle, type Selection } from '../model'
 import { columnName } from '../names'
 import type { Axis as AxisName } from '../protocol'
 import type { CellPosition } from '../sync/requests'
-import { markUnloaded, renderCell } from './cell'
+import { markStale, markUnloaded, renderCell, withFormula } from './cell'
 import { type FrozenExtent, frozenExtent, withFrozen } from './frozen'
 import { drawGroups, widthOf } from './outline'
 import { Marks } from './overlays'
@@ -308,6 +308,7 @@ export class Grid {
   private drawNow(): void {
     if (this.model.view.sheet !== '') this.opening.remove()
     this.element.classList.toggle('hides-grid', this.model.properties?.hides_grid === true)
+    this.element.classList.toggle('has-queued-edits', this.model.hasQueuedEdits)
     const hadFocus = this.hasFocus
     const seen = this.visible()
     this.spanTo([seen.bottom, seen.right])
@@ -434,8 +435,10 @@ export class Grid {
       cell.style.height = isFirst ? `${rows.offset(merged.bottom + 1) - rows.offset(at)}px` : ''
       setAttribute(cell, 'aria-colspan', isFirst && merged.right - col + 1)
       setAttribute(cell, 'aria-rowspan', isFirst && merged.bottom - at + 1)
-      if (!cell.hasAttribute('data-composing'))
-        renderCell(cell, this.model.cell(at, col), width, () => this.overflowSpace(at, col))
+      const content = this.model.cell(at, col)
+      const shown = this.model.showsFormulas ? withFormula(content) : content
+      if (!cell.hasAttribute('data-composing')) renderCell(cell, shown, width, () => this.overflowSpace(at, col))
+      markStale(cell, shown === content && this.model.isStale(content))
     })
   }
 

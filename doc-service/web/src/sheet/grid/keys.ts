@@ -1,6 +1,6 @@
 // Keyboard navigation. `shared/sheet/src/grid/navigation.tsv` keeps it in sync with the desktop app.
 
-import type { Model, Selection } from '../model'
+import { type Model, rectangle, type Selection } from '../model'
 import type { ArrowDirection } from '../protocol'
 import type { CellPosition } from '../sync/requests'
 
@@ -21,6 +21,41 @@ export function next({ merges, rows, cols }: Model, at: CellPosition, way: Arrow
   }
 }
 
+/** Maximum number of merged cells that Tab or Enter passes over. */
+const MERGED_STEPS_MAX = 10_000
+
+/**
+ * The selection after Tab or Enter. Within a range, Tab goes row by row, Enter column by column, and both wrap
+ * around.
+ */
+export function step(model: Model, selection: Selection, way: ArrowDirection): Selection {
+  const within = selection.within ?? selection
+  if (String(within.active) === String(within.extent)) {
+    const to = next(model, selection.active, way)
+    return model.displayedSelection({ active: to, extent: to })
+  }
+
+  const { top, bottom, left, right } = model.merges.expand(rectangle(within))
+  const by = way === 'right' || way === 'down' ? 1 : -1
+  const to: CellPosition = [...selection.active]
+  /** Moves to the next visible row or column. Returns true if it wraps around. */
+  const advance = (axis: 0 | 1): boolean => {
+    const [lines, first, last] = axis === 0 ? [model.rows, top, bottom] : [model.cols, left, right]
+    const line = lines.next(to[axis], by)
+    const wraps = line === to[axis] || line < first || line > last
+    const wrapped = lines.next(by === 1 ? first - 1 : last + 1, by)
+    if (!wraps) to[axis] = line
+    else if (wrapped >= first && wrapped <= last) to[axis] = wrapped
+    return wraps
+  }
+  const isAcross = way === 'left' || way === 'right'
+  for (let steps = 0; steps < MERGED_STEPS_MAX; steps++) {
+    if (advance(isAcross ? 1 : 0)) advance(isAcross ? 0 : 1)
+    if (String(model.merges.anchorCell(to)) === String(to)) return { active: to, extent: to, within }
+  }
+  return selection
+}
+
 /** The cell one page up or down, which is at least one visible row away. */
 function nextPage(model: Model, at: CellPosition, way: 'up' | 'down', pixels: number): CellPosition {
   const { rows } = model
@@ -35,8 +70,9 @@ export function moveSelection(event: KeyboardEvent, model: Model, page: number, 
   const { key, shiftKey, ctrlKey, metaKey } = event
   const { rows, cols, used } = model
   const control = ctrlKey || metaKey
-  const extend = shiftKey && key !== 'Enter' && key !== 'Tab'
-  const [row, col] = extend ? selection.extent : selection.active
+  if (key === 'Enter') return step(model, selection, shiftKey ? 'up' : 'down')
+  if (key === 'Tab') return step(model, selection, shiftKey ? 'left' : 'right')
+  const [row, col] = shiftKey ? selection.extent : selection.active
   const to = ((): [number, number] | null => {
     switch (key) {
       case 'ArrowUp':
@@ -44,10 +80,6 @@ export function moveSelection(event: KeyboardEvent, model: Model, page: number, 
       case 'ArrowLeft':
       case 'ArrowRight':
         return next(model, [row, col], WAYS[key]!)
-      case 'Enter':
-        return next(model, [row, col], shiftKey ? 'up' : 'down')
-      case 'Tab':
-        return next(model, [row, col], shiftKey ? 'left' : 'right')
       case 'PageUp':
         return control ? null : nextPage(model, [row, col], 'up', page)
       case 'PageDown':
@@ -61,7 +93,7 @@ export function moveSelection(event: KeyboardEvent, model: Model, page: number, 
     }
   })()
   if (to === null) return null
-  return model.displayedSelection({ active: extend ? selection.active : to, extent: to })
+  return model.displayedSelection({ active: shiftKey ? selection.active : to, extent: to })
 }
 
 /** Tracks consecutive Tab presses, so that Enter can return to the starting column. */
@@ -72,7 +104,7 @@ export class TabRun {
   after(key: string, [row, col]: CellPosition, to: Selection): Selection {
     const began = this.run?.at === String([row, col]) ? this.run.col : null
     this.run = key === 'Tab' ? { col: began ?? col, at: String(to.active) } : null
-    if (key !== 'Enter' || began === null) return to
+    if (key !== 'Enter' || began === null || to.within !== undefined) return to
     const at: CellPosition = [to.active[0], began]
     return { active: at, extent: at }
   }
@@ -81,4 +113,11 @@ export class TabRun {
 /** The direction of Ctrl+arrow, or `null`. */
 export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): ArrowDirection | null {
   return ctrlKey || metaKey ? (WAYS[key] ?? null) : null
+}
+
+/** Returns the selection after a cell has been edited. With `staysInRange`, the active cell moves within a selected range. */
+export function afterEntry(model: Model, from: CellPosition, way: CellPosition | null, staysInRange: boolean): Selection {
+  if (way !== null && staysInRange && String(from) === String(model.selection.active)) return step(model, model.selection, way)
+  const at = way === null ? from : next(model, from, way)
+  return model.displayedSelection({ active: at, extent: at })
 }

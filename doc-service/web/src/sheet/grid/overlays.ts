@@ -43,6 +43,7 @@ class Layer {
   private readonly handle = h('div', { class: 'grid-handle' })
   private readonly filling = h('div', { class: 'grid-filling' })
   private readonly dropping = h('div', { class: 'grid-dropping' })
+  private readonly copied = h('div', { class: 'grid-copied' })
   private buttons: HTMLElement[] = []
   /** The outlines of remote selections. */
   others = new Map<string, HTMLElement>()
@@ -61,6 +62,7 @@ class Layer {
       this.handle,
       this.filling,
       this.dropping,
+      this.copied,
     )
     const kind = `${inRows ? ' in-rows' : ''}${inCols ? ' in-cols' : ''}`
     this.element = h('div', { class: `grid-marks${kind}`, role: 'presentation', 'aria-hidden': 'true' }, this.pane)
@@ -76,7 +78,7 @@ class Layer {
     // In frozen rows, nothing may cover the headers or frozen columns.
     const hidden = side + fixed.width + this.grid.element.scrollLeft
     this.pane.style.clipPath = this.inRows && !this.inCols ? `inset(0 0 0 ${hidden}px)` : ''
-    const { selection, people, preview, merges, referred } = model
+    const { selection, selectedCells, people, preview, merges, referred, copied } = model
     const whole = (selection: Selection): Rectangle => merges.expand(rectangle(selection))
     this.references.replaceChildren(
       ...referred.map(({ cells, color }) => {
@@ -90,11 +92,13 @@ class Layer {
         return area
       }),
     )
-    const isSingle = String(selection.active) === String(selection.extent)
-    this.place(this.range, whole(selection))
+    const isSingle = String(selectedCells.active) === String(selectedCells.extent)
+    this.place(this.range, whole(selectedCells))
     this.range.hidden = isSingle
     this.place(this.active, whole({ active: selection.active, extent: selection.active }))
-    this.placeHandles(model, whole(selection))
+    this.placeHandles(model, whole(selectedCells))
+    this.copied.hidden = copied?.sheet !== model.view.sheet
+    if (copied !== undefined) this.place(this.copied, whole(copied.cells))
     this.filling.hidden = preview.filling === undefined
     if (preview.filling !== undefined)
       this.place(this.filling, rectangle({ active: preview.filling[0], extent: preview.filling[1] }))

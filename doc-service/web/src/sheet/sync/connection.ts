@@ -10,7 +10,6 @@ import type { OpenCopy } from '../../offline/copies'
 import { randomId } from '../../random'
 import type { Session } from '../../session'
 import { Socket } from '../../socket'
-import { firstUpdate } from './copy'
 import { type Entry, Journal } from './journal'
 import type { Command, SheetRequest, Update } from './requests'
 
@@ -25,10 +24,10 @@ const WAITING_MAX = 1_000
 const WRITE_WAIT_MS = 1_000
 
 /**
- * Commands that are queued offline and resent on reconnect. Clear and paste are excluded, as they could wipe
- * out concurrent edits.
+ * Commands that are queued offline and resent on reconnect. Commands for a range are excluded, as they could
+ * wipe out rows that were added meanwhile.
  */
-const REPEATABLE = new Set<Command['do']>(['type', 'resize', 'rename_sheet'])
+const REPEATABLE = new Set<Command['do']>(['type', 'enter_cells', 'resize', 'rename_sheet'])
 
 interface Handlers {
   /** A message from the service. */
@@ -39,8 +38,8 @@ interface Handlers {
   onClose: () => void
   /** Called when commands were lost in a disconnect. */
   onLost: () => void
-  /** Called when a command recovered from a previous browser tab is queued. */
-  onWaiting: (command: Command) => void
+  /** Called when the offline copy has been shown, and the commands of previous browser tabs have been queued. */
+  onRestored: () => void
   /** Describes a command as the user currently sees it. */
   describe: (command: Command) => string
 }
@@ -86,9 +85,9 @@ export class SheetConnection {
       this.unsaved = entries.map(entry => ({ n: ++this.made, command: entry.command, entry }))
       this.report()
       if (content === undefined) return
-      session.report({ reason: messages.kept.partOfSheet })
-      this.receive(firstUpdate(content))
-      entries.forEach(({ command }) => on.onWaiting(command))
+      session.report({ reason: messages.kept.offlineSheet })
+      this.receive(JSON.parse(new TextDecoder().decode(content)) as Update)
+      on.onRestored()
     })
     void confirmed.then(() => this.connect())
   }
@@ -122,6 +121,20 @@ export class SheetConnection {
     } else this.write()
     this.report()
     return true
+  }
+
+  /** True if the latest command has never been sent. */
+  get canRetract(): boolean {
+    return this.unsaved.at(-1)?.entry?.isSent === false
+  }
+
+  /** Removes the latest command from the queue and returns it, unless it has been sent. */
+  retract(): Command | undefined {
+    if (!this.canRetract) return undefined
+    const { command, entry } = this.unsaved.pop()!
+    this.journal.discard([entry!])
+    this.report()
+    return command
   }
 
   /** Sends a read-only request. Dropped if offline. */

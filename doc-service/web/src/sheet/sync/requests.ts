@@ -54,6 +54,12 @@ export type Update = protocol.ViewUpdate & Partial<protocol.ActionProgress>
 /** First and last row or column, level, and whether the group is collapsed. */
 export type ShownGroup = NonNullable<Update['groups']>[0][number]
 
+/** Returns the cells that a command enters text into, if it names each of them. */
+export function inputsOf(command: Command): Array<[Cell, string]> {
+  const inputs = command.do === 'type' ? [[command.cell, command.text]] : command.do === 'enter_cells' ? command.cells : []
+  return inputs as Array<[Cell, string]>
+}
+
 /** Converts a queued command from an earlier version, in which `type` named its cell `at`. */
 export function upgradeCommand(stored: Command): Command {
   if (stored.do !== 'type' || !('at' in stored)) return stored

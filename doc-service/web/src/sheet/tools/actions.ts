@@ -86,7 +86,7 @@ export class SheetActions {
     const {
       view: { sheet },
       rules,
-      selection: { active, extent },
+      selectedCells: { active, extent },
     } = model
     const range = model.range()
     openRules(rangeName([active, extent]), rules, {
@@ -137,6 +137,10 @@ export class SheetActions {
       painter: () => this.setPainter(this.painter === null ? { from_sheet: model.view.sheet, from: model.range() } : null),
       clear: () => this.clear(),
       autoSum: () => this.page.dispatch({ do: 'auto_sum', sheet: model.view.sheet, range: model.range() }),
+      showFormulas: () => {
+        model.showsFormulas = !model.showsFormulas
+        this.page.grid.draw(true)
+      },
       fillDown: () => this.fill('rows'),
       fillRight: () => this.fill('cols'),
       openLink: () => this.link !== undefined && this.follow(this.link),
@@ -145,7 +149,7 @@ export class SheetActions {
       chart: () => charts.insert(),
       goToChart: () => charts.first?.focus(),
       table: () => this.page.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
-      freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, cell: model.range()[0] }),
+      freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, cell: model.name(model.selection.active) }),
     }
   }
 

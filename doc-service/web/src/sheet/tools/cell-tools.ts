@@ -109,7 +109,7 @@ export class CellTools {
     const { layout } = model
     return {
       names: () =>
-        openNames(model.names, rangeName([model.selection.active, model.selection.extent]), canWrite(), {
+        openNames(model.names, rangeName([model.selectedCells.active, model.selectedCells.extent]), canWrite(), {
           goTo: name => this.goTo(name),
           define: (name, formula) => {
             act({ do: 'define_name', sheet: model.view.sheet, name, formula, layout_id: layout })

@@ -4,7 +4,9 @@ import { messages } from '../../messages'
 import { type Actions, shortcut } from '../../ui/controls'
 import { h, setText } from '../../ui/dom'
 import { hold } from '../../ui/type-ahead'
+import type { Grid } from '../grid/grid'
 import { type Model, rectangle } from '../model'
+import type { CopiedValues, OfflineSheet } from '../offline'
 import type { ClipboardFormats, PasteMode } from '../protocol'
 import type { PendingRequests } from '../sync/pending-requests'
 import type { Command, SheetRequest, Update } from '../sync/requests'
@@ -13,9 +15,13 @@ import { printPages } from './print'
 
 interface Page {
   model: Model
+  grid: () => Grid
+  offline: () => OfflineSheet
+  isOpen: () => boolean
   answers: PendingRequests
   request: (question: SheetRequest) => void
-  dispatch: (command: Command) => boolean
+  /** `copied` has the values for a paste, in case there is no connection. */
+  dispatch: (command: Command, copied?: CopiedValues) => boolean
   notify: (text: string) => void
 }
 
@@ -27,6 +33,8 @@ export class ClipboardController {
   private answer: ClipboardFormats | undefined
   /** The most recently copied data, and the time it was written to the clipboard. */
   private copied: { forms: ClipboardFormats; since: number } | null = null
+  /** The most recently copied cells, as far as they can be pasted offline. */
+  private values: CopiedValues | undefined
 
   constructor(private readonly page: Page) {}
 
@@ -51,14 +59,19 @@ export class ClipboardController {
   /** Buffers input until the cells are on the clipboard. */
   copy(cut: boolean): void {
     const { model } = this.page
-    const { top, bottom, left, right } = rectangle(model.selection)
-    const [forms, release] = [
-      this.requestFormats({ do: 'copy', sheet: this.page.model.view.sheet, range: model.range(), cut }),
-      hold(),
-    ]
+    const { selectedCells: cells, view } = model
+    const { top, bottom, left, right } = rectangle(cells)
+    const values = cut ? undefined : this.page.offline().copyValues()
+    const forms =
+      values === undefined || this.page.isOpen()
+        ? this.requestFormats({ do: 'copy', sheet: view.sheet, range: model.range(), cut })
+        : this.offlineFormats(values)
+    const release = hold()
     const writeClipboard = async (): Promise<void> => {
       try {
         await writeFormats(forms)
+        this.values = { text: (await forms).text, inputs: values?.inputs }
+        this.outline({ sheet: view.sheet, cells, isCut: cut })
         setText(this.spoken, messages.grid.copied((bottom - top + 1) * (right - left + 1)))
       } catch {
         // If the service rejected the request, the error has already been shown.
@@ -67,6 +80,16 @@ export class ClipboardController {
       this.copied = this.answer === undefined ? null : { forms: this.answer, since: performance.now() }
     }
     void writeClipboard().finally(release)
+  }
+
+  /** Cut cells keep their outline, because pasting would still move them. */
+  hideCopyOutline(): void {
+    if (this.page.model.copied?.isCut === false) this.outline(undefined)
+  }
+
+  private outline(copied: Model['copied']): void {
+    this.page.model.copied = copied
+    this.page.grid().drawSelection()
   }
 
   /**
@@ -78,20 +101,21 @@ export class ClipboardController {
     const isOwn = mode === 'values' && normalizeLineEndings(forms.text) === this.copied?.forms.text
     const { text, html = '' } = this.copied !== null && (isOwn || at < this.copied.since) ? this.copied.forms : forms
     if (text === '' && html === '') return
-    const { model, dispatch: act } = this.page
-    act({
-      do: 'paste',
-      mode,
-      sheet: model.view.sheet,
-      range: model.range(),
-      text: normalizeLineEndings(text),
-      ...(html === '' ? {} : { html }),
-    })
+    const { model } = this.page
+    const content = { text: normalizeLineEndings(text), ...(html === '' ? {} : { html }) }
+    const values = content.text === this.values?.text ? this.values : undefined
+    const isTaken = this.page.dispatch({ do: 'paste', mode, sheet: model.view.sheet, range: model.range(), ...content }, values)
+    if (isTaken && mode === 'all' && model.copied?.isCut) this.outline(undefined)
   }
 
   async print(): Promise<void> {
     const forms = await this.requestFormats({ do: 'print', sheet: this.page.model.view.sheet }).catch(() => null)
     if (forms?.pages !== undefined) await printPages(this.paper, forms.pages)
+  }
+
+  private offlineFormats({ text }: CopiedValues): Promise<ClipboardFormats> {
+    this.answer = { n: 0, text, html: '' }
+    return Promise.resolve(this.answer)
   }
 
   private async requestFormats(question: SheetRequest): Promise<ClipboardFormats> {

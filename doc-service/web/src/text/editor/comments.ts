@@ -2,11 +2,13 @@
 // each keystroke.
 
 import { StateEffect, StateField } from '@codemirror/state'
-import { Decoration, type DecorationSet, EditorView } from '@codemirror/view'
-import * as Y from 'yjs'
+import { Decoration, type DecorationSet, EditorView, type ViewUpdate } from '@codemirror/view'
+import type * as Y from 'yjs'
 import { locate, quotation, type Range } from '../../comments/anchor'
 import { review } from '../../comments/subject'
 import type { Thread } from '../../generated/http'
+import { positionOf, rangeAnchors } from '../annotations'
+import { type Anchors, CutComments, movedRange } from './cut-comments'
 
 /** Width of the Comment button and a scrollbar, in pixels. */
 const BUTTON_ROOM = 52
@@ -19,9 +21,23 @@ const marks = StateField.define<DecorationSet>({
   provide: field => EditorView.decorations.from(field),
 })
 
+/** Reports the user's own deletions and insertions. Dragging text makes both at once. */
+function followCut({ transactions, changes, startState }: ViewUpdate, cut: CutComments): void {
+  if (!transactions.some(it => ['input', 'delete', 'move'].some(kind => it.isUserEvent(kind)))) return
+  changes.iterChangedRanges((from, to) => {
+    const comments: Array<[Anchors, Range]> = []
+    startState.field(marks).between(from, to, (start, end, { spec }) => void comments.push([spec.anchors, [start, end]]))
+    if (comments.length > 0) cut.onDelete(from, startState.sliceDoc(from, to), comments)
+  })
+  changes.iterChanges((_from, _to, at, _end, inserted) => cut.onInsert(at, inserted.toString()))
+}
+
 /** Registers a document with the comments panel. `show` makes the editor visible. */
 export function enableComments(view: EditorView, text: Y.Text, show: () => void): void {
-  const listener = EditorView.updateListener.of(({ docChanged, selectionSet }) => {
+  const cut = new CutComments(text)
+  const listener = EditorView.updateListener.of(update => {
+    const { docChanged, selectionSet } = update
+    followCut(update, cut)
     if (docChanged || selectionSet) review.touch()
     review.align()
   })
@@ -35,17 +51,12 @@ export function enableComments(view: EditorView, text: Y.Text, show: () => void)
     view.state.field(marks).between(from, to, (start, end, { spec }) => void found.set(spec.id, [start, end]))
     return found
   }
-  const position = (json: { item?: unknown }): number | undefined => {
-    // Without an item, Yjs would create a root type with an untrusted name.
-    const place = json.item
-      ? Y.createAbsolutePositionFromRelativePosition(Y.createRelativePositionFromJSON(json), text.doc!)
-      : null
-    return place?.type === text ? place.index : undefined
-  }
   const find = (thread: Thread, whole: string): Range | undefined => {
     if (!('text' in thread.anchor)) return undefined
     const anchor = thread.anchor.text
-    const [start, end] = [position(anchor.start), position(anchor.end)]
+    const moved = movedRange(text, anchor)
+    if (moved !== undefined) return moved
+    const [start, end] = [positionOf(text, anchor.start), positionOf(text, anchor.end)]
     return locate(whole, anchor, start === undefined || end === undefined ? undefined : [start, Math.max(start, end)])
   }
   const isQuoted = ({ anchor }: Thread, [from, to]: Range): boolean =>
@@ -72,16 +83,14 @@ export function enableComments(view: EditorView, text: Y.Text, show: () => void)
     },
     selected() {
       const { from, to } = view.state.selection.main
-      const relative = (at: number, side: number): Record<string, unknown> =>
-        Y.relativePositionToJSON(Y.createRelativePositionFromTypeIndex(text, at, side))
       if (from === to) return undefined
-      return { text: { ...quotation(view.state.doc.toString(), [from, to]), start: relative(from, 0), end: relative(to, -1) } }
+      return { text: { ...quotation(view.state.doc.toString(), [from, to]), ...rangeAnchors(text, from, to) } }
     },
     mark(threads) {
       const [known, decorations] = [highlights(), [] as Array<ReturnType<Decoration['range']>>]
       let [whole, stands]: [string | undefined, boolean] = [undefined, true]
       const places = threads.map(thread => {
-        const { id, suggestion } = thread
+        const { id, suggestion, anchor } = thread
         let range = known.get(id)
         if (range === undefined || !isQuoted(thread, range)) {
           whole ??= view.state.doc.toString()
@@ -89,8 +98,9 @@ export function enableComments(view: EditorView, text: Y.Text, show: () => void)
         }
         if (range === undefined) return undefined
         stands &&= String(range) === String(known.get(id))
+        const anchors = 'text' in anchor ? anchor.text : undefined
         decorations.push(
-          Decoration.mark({ id, class: suggestion === undefined ? 'commented' : 'commented suggested' }).range(...range),
+          Decoration.mark({ id, anchors, class: suggestion === undefined ? 'commented' : 'commented suggested' }).range(...range),
         )
         return { at: range[0], changed: !isQuoted(thread, range) }
       })

@@ -23,7 +23,7 @@ import { bindings } from '../commands/commands'
 import { gridEditing } from '../commands/grid'
 import { typedFormats } from '../commands/inline'
 import { Figures, figuresOf } from '../embeds/figures'
-import { inserting, showNotice } from '../embeds/insert-embeds'
+import { inserting } from '../embeds/insert-embeds'
 import { live, showsSource } from '../preview/live'
 import { repairing, sharedText } from '../repair'
 import { TableMemory } from '../repair/memory'
@@ -84,7 +84,6 @@ export class Editor {
     const { text, awareness } = options
     this.undoManager = new TextUndoManager(text)
     this.figures = new Figures(options.id, () => this.view.requestMeasure())
-    const onDuplicate = (): void => showNotice(this.view, messages.figures.duplicated)
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
     this.view = new EditorView({
       state: EditorState.create({
@@ -102,7 +101,7 @@ export class Editor {
           // Undo reverts only local edits. We draw remote carets ourselves because the library's carets
           // require inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
-          sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager, onDuplicate }),
+          sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
           carets(text, awareness),
           keepScrollAnchor,
           figuresOf.of(this.figures),

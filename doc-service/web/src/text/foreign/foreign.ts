@@ -1,6 +1,7 @@
 // Documents stored in another application's format, such as Tiptap rich text. Their text is shown read-only.
 
 import * as Y from 'yjs'
+import { ANNOTATIONS } from '../annotations'
 
 /** A shared type of any kind. */
 type AnyType = Y.ContentType['type']
@@ -13,7 +14,7 @@ const [CONTENT, META] = ['content', 'meta']
  * (`shared/document/src/text/contents/mod.rs`, `is_plain_text`).
  */
 export function isForeign(doc: Y.Doc): boolean {
-  const roots = [...doc.share].filter(([name, root]) => name !== META && !isEmpty(root))
+  const roots = [...doc.share].filter(([name, root]) => name !== META && name !== ANNOTATIONS && !isEmpty(root))
   const others = roots.filter(([name]) => name !== CONTENT)
   if (others.some(([, root]) => characters(root).trim() !== '')) return true
   const content = doc.share.get(CONTENT)

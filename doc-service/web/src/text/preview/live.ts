@@ -71,7 +71,10 @@ class LivePreview {
     this.isLate ||= selectionSet
     const isNew = syntaxTree(state) !== syntaxTree(startState) || state.facet(showsSource) !== startState.facet(showsSource)
     const hasMoved = this.isLate && !this.isHeld
-    if (hasMoved && !docChanged) this.skipClosingMarkup()
+    if (hasMoved && !docChanged) {
+      this.skipClosingMarkup()
+      this.deselectLeadingMarkup()
+    }
     if (docChanged || viewportChanged || isNew || hasMoved) this.draw()
   }
 
@@ -82,12 +85,28 @@ class LivePreview {
     const line = doc.lineAt(head)
     const isBeforeWidget = head === line.from || doc.sliceString(head, head + 2) === '!['
     if (!empty || selection.ranges.length > 1 || head === line.to || isBeforeWidget) return
-    let end = head
-    for (const span = this.decorations.iter(head); span.value !== null && span.from <= end; span.next())
-      if (span.value === hidden) end = Math.max(end, span.to)
+    const end = this.skipHidden(head)
     if (end !== line.to) return
     // The view cannot be changed during an update.
     queueMicrotask(() => this.view.state.selection.eq(selection) && this.view.dispatch({ selection: { anchor: end } }))
+  }
+
+  /** Shortens a selection that only appears to end at the start of a line, so that deleting it keeps that line's markup. */
+  private deselectLeadingMarkup(): void {
+    const { doc, selection } = this.view.state
+    const { from, to, head } = selection.main
+    const start = doc.lineAt(to).from
+    if (selection.ranges.length > 1 || from >= start || to === start || this.skipHidden(start) < to) return
+    const shortened = head === to ? { anchor: from, head: start } : { anchor: start, head: from }
+    queueMicrotask(() => this.view.state.selection.eq(selection) && this.view.dispatch({ selection: shortened }))
+  }
+
+  /** Returns the end of the hidden markup that starts at a position. */
+  private skipHidden(from: number): number {
+    let end = from
+    for (const span = this.decorations.iter(from); span.value !== null && span.from <= end; span.next())
+      if (span.value === hidden) end = Math.max(end, span.to)
+    return end
   }
 
   hold(): void {

@@ -5,8 +5,9 @@ import { ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import * as Y from 'yjs'
 import { blockAt, markerAt, prefixOf } from '../commands/lists'
 import { followCell, isDelimiterRow, isRow } from '../commands/tables'
+import { addConflicts } from '../conflicts/records'
 import { Authorship } from './authorship'
-import { hasNewDuplicate } from './duplicates'
+import { newDuplicates } from './duplicates'
 import type { TableMemory } from './memory'
 import { planTables, type Splice } from './tables'
 
@@ -35,8 +36,6 @@ export interface SharedText {
   text: Y.Text
   undoManager: Y.UndoManager
   memory: TableMemory
-  /** Called when a merge or an undo seems to have duplicated a table row or column. */
-  onDuplicate: () => void
 }
 
 /** The step that was just undone or redone, or `null` for a remote change. */
@@ -87,7 +86,7 @@ function followCaret({ view, startState: { doc, selection }, changes }: ViewUpda
  * undo then includes what the repair inserts, so that peers do not insert it too.
  */
 export function repair(
-  { text, undoManager, memory, onDuplicate }: SharedText,
+  { text, undoManager, memory }: SharedText,
   before: Text,
   doc: Text,
   changed: ChangeDesc,
@@ -119,9 +118,16 @@ export function repair(
     }
   }
   if (applied.length > 0) text.doc!.transact(apply, amends ? AMENDMENT : 'repair')
-  const fix = ChangeSet.of(grown.length > 0 ? applied : [], doc.length, '\n')
-  const linesAt = (at: number): string[] => blockAt(fix.apply(doc), fix.mapPos(at), line => line.includes('|')).map(it => it.text)
-  if (grown.some(([lines, at]) => hasNewDuplicate(lines, linesAt(at)))) onDuplicate()
+
+  // Otherwise, a similar row is one that another user has added on purpose.
+  const mayHaveCopied = memory.hasMovedCells || cause === 'undo' || applied.length > 0
+  if (grown.length === 0 || !mayHaveCopied) return
+  const fix = ChangeSet.of(applied, doc.length, '\n')
+  const fixed = fix.apply(doc)
+  const tableAt = (at: number): Line[] => blockAt(fixed, fix.mapPos(at), line => line.includes('|'))
+  const restored = cause === 'undo' ? changes.map(({ from, to }) => doc.sliceString(from, to)).join('') : null
+  const duplicates = grown.flatMap(([lines, at]) => newDuplicates(lines, tableAt(at), restored))
+  addConflicts(text, (from, to) => fixed.sliceString(from, to), duplicates)
 }
 
 interface Part {

@@ -23,6 +23,8 @@ export class TableMemory {
    * user's previous session.
    */
   isLive = false
+  /** True once the user has moved or deleted table cells. */
+  hasMovedCells = false
   /**
    * The rows that the user has deleted or moved, most recent first. On undo, they are adjusted to the table's
    * current columns.
@@ -35,6 +37,7 @@ export class TableMemory {
   record(before: Text, changes: ChangeDesc): void {
     changes.iterChangedRanges((from, to, at) => {
       const original = before.sliceString(from, to)
+      this.hasMovedCells ||= original.includes('|')
       if (!/^\n *\|.*$/.test(original)) return
       const place = Y.createRelativePositionFromTypeIndex(this.text, at, -1)
       this.rows = [{ place, original, current: original }, ...this.rows].slice(0, ROWS_MAX)

@@ -5,19 +5,23 @@
 // `shared/src/protocol/message.rs`). Offline edits go in the reply to sync step 1, which is not counted, so
 // an empty update follows it. Once that is saved, so is everything before it.
 
-import { readVarUint, readVarUint8Array } from 'lib0/decoding'
+import { clone, type Decoder, readVarUint, readVarUint8Array } from 'lib0/decoding'
 import { WebsocketProvider } from 'y-websocket'
 import * as Y from 'yjs'
 import { encodePathId, socketUrl } from '../../address'
 import { reasonToClose, reasonToWait } from '../../document/close-reasons'
-import type { OpenCopy } from '../../offline/copies'
+import { loadCopy, type OpenCopy } from '../../offline/copies'
 import type { Session } from '../../session'
 import { Socket } from '../../socket'
-import { Journal } from './journal'
+import { getStored, HAS_EDITS } from '../../storage'
+import { ANNOTATIONS } from '../annotations'
+import { findLateConflicts, MergeWatcher } from '../conflicts/watcher'
+import { Journal, type OrphanedEdits } from './journal'
 
 /** Message types and subtypes. */
 const SYNC = 0
 const SYNC_STEP_1 = 0
+const SYNC_STEP_2 = 1
 const SAVED = 101
 
 /** An empty update: sync, update, two bytes. */
@@ -34,13 +38,15 @@ const LEFTOVERS = 'leftovers'
 
 /** An open connection. */
 export class TextConnection {
-  readonly doc = new Y.Doc()
+  /** Keeps deleted text while there are unsaved edits, because a conflict may offer to restore it. */
+  readonly doc = new Y.Doc({ gc: false })
   readonly provider: WebsocketProvider
   /** Resolves after the first sync. */
   readonly synced: Promise<void>
   /** Resolves once edits left by earlier tabs have been sent. */
   readonly brought: Promise<void>
   private readonly journal: Journal
+  private readonly merges = new MergeWatcher(this.doc)
   /** The number of local edits, and how many of them have been saved. */
   private made = 0
   private saved = 0
@@ -52,9 +58,11 @@ export class TextConnection {
   private savedUpdates = 0
   /** True if the service has received the edits made before this connection was opened. */
   private hasCaughtUp = true
+  /** True while a remote update is being applied. */
+  private isMerging = false
   private offline: ReturnType<typeof setTimeout> | undefined
   /** Journal entries from earlier tabs, removed once the edit with this number is saved. */
-  private leftovers: { keys: IDBValidKey[]; number: number } | null = null
+  private leftovers: (OrphanedEdits & { number: number }) | null = null
 
   constructor(
     document: string,
@@ -99,9 +107,11 @@ export class TextConnection {
     addEventListener('visibilitychange', this.persist)
     addEventListener('pagehide', this.persist)
     addEventListener('online', this.flushNow)
-    this.brought = this.synced.then(() => this.recoverOrphanedEdits())
+    // The first sync replaces the offline copy.
+    const lastSeen = content === undefined && getStored(HAS_EDITS) !== null ? loadCopy(document) : undefined
+    this.brought = this.synced.then(async () => this.recoverOrphanedEdits((await lastSeen)?.content))
     if (content === undefined) provider.connect()
-    else void copy?.confirmed.then(() => provider.connect())
+    else void Promise.all([copy?.confirmed, this.brought]).then(() => this.doc.isDestroyed || provider.connect())
   }
 
   /** Number of unsaved edits. */
@@ -150,6 +160,9 @@ export class TextConnection {
 
   private readonly onEdit = (update: Uint8Array, origin: unknown): void => {
     if (origin === this.provider) return
+    // The user has seen the result of earlier merges. Repairs are part of a merge.
+    if (origin !== ANNOTATIONS && !this.isMerging) this.merges.reset()
+    this.doc.gc = false
     this.made++
     const isOnline = this.provider.wsconnected
     if (isOnline) this.sent.push(this.hasCaughtUp ? this.made : this.saved)
@@ -164,7 +177,11 @@ export class TextConnection {
       const isStep1 = decoder.arr[decoder.pos] === SYNC_STEP_1
       // The reply repeats all of the document's deletions, and the service rejects edits from readers.
       if (isStep1 && !this.session.canWrite) return
+      if (!isStep1) this.observeMerge(clone(decoder))
+      this.isMerging = true
       sync(encoder, decoder, ...rest)
+      this.isMerging = false
+      this.merges.storeConflicts(this.session.name)
       // The reply is sent after this function returns.
       if (isStep1 && !this.hasCaughtUp) queueMicrotask(() => this.markCaughtUp())
     }
@@ -179,8 +196,17 @@ export class TextConnection {
         this.journal.discard(this.leftovers.keys)
         this.leftovers = null
       }
+      this.doc.gc = this.unsaved === 0
+      if (this.unsaved === 0) this.merges.reset()
       this.session.report({ unsaved: this.unsaved })
     }
+  }
+
+  /** Shows the update in a sync message to the watcher. */
+  private observeMerge(message: Decoder): void {
+    const unsaved = [...this.journal.updates, ...(this.leftovers === null ? [] : [this.leftovers.update])]
+    const isLive = readVarUint(message) !== SYNC_STEP_2
+    this.merges.observe(readVarUint8Array(message), unsaved, isLive)
   }
 
   /** Sends an empty update. Once it is saved, so is everything before it. */
@@ -192,15 +218,23 @@ export class TextConnection {
     this.hasCaughtUp = true
   }
 
-  private async recoverOrphanedEdits(): Promise<void> {
-    if (!this.session.canWrite) return
-    const leftovers = await this.journal.orphanedEdits()
-    if (leftovers === null) return
+  /** `lastSeen` is the offline copy, unless the document was opened from it. */
+  private async recoverOrphanedEdits(lastSeen: Uint8Array | undefined): Promise<void> {
+    const leftovers = this.session.canWrite ? await this.journal.orphanedEdits() : null
+    if (leftovers === null) return this.discardDeletedText()
+    if (lastSeen !== undefined) findLateConflicts(this.doc, lastSeen, leftovers.update, this.session.name)
     Y.applyUpdate(this.doc, leftovers.update, LEFTOVERS)
     // The document may already contain all these edits, saved or not. Send an empty update to check.
     this.made++
-    this.leftovers = { keys: leftovers.keys, number: this.made }
+    this.leftovers = { ...leftovers, number: this.made }
     if (this.provider.wsconnected) this.markCaughtUp()
     this.session.report({ unsaved: this.unsaved })
+  }
+
+  /** Otherwise, the offline copy would keep it forever. */
+  private discardDeletedText(): void {
+    if (this.unsaved > 0) return
+    this.doc.gc = true
+    Y.tryGc(Y.createDeleteSetFromStructStore(this.doc.store), this.doc.store, this.doc.gcFilter)
   }
 }

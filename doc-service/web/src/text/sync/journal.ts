@@ -46,6 +46,11 @@ export class Journal {
     else this.timer ??= setTimeout(() => this.write(), WRITE_WAIT_MS)
   }
 
+  /** The updates that are not saved yet. */
+  get updates(): Uint8Array[] {
+    return this.edits.map(edit => edit.update)
+  }
+
   /** Discards all edits up to this number. */
   markSaved(number: number): void {
     const done = this.edits.filter(edit => edit.number <= number)

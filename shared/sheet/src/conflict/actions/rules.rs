@@ -1,0 +1,253 @@
+//! Decides which concurrent actions conflict. The pairs that are not listed here merge as their users meant.
+//! `shared/editor/tests/pairs` checks that.
+
+use std::collections::BTreeSet;
+
+use super::StepKind::*;
+use super::log::FIELDS_MAX;
+use super::{ActionKind, Step};
+use crate::conflict::records::CellWrite;
+use crate::conflict::{BatchId, WriteTarget};
+use crate::edit::shared_key;
+use crate::{Axis, Cell, CellRange, Position, Sheet, SheetDocument, SheetId};
+
+/// The place at which two actions conflict.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Overlap {
+    pub(super) sheet: SheetId,
+    pub(super) at: Position,
+    pub(super) kinds: [ActionKind; 2],
+}
+
+/// Returns true if two steps on the same cells conflict. Each pair is listed once, in either order.
+fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
+    match (one.kind, other.kind) {
+        // Otherwise, only the record's values matter.
+        (NewRecord, other) => other == Move,
+        (_, NewRecord) => false,
+        // An undo restores stored entries, without regard to what others have built on them.
+        (_, Reference) if one.is_reverted => matches!(one.kind, Paste | Move | MoveRecords),
+        (Undo, Reference) => false,
+        (kind, _) if one.is_reverted || kind == Undo => true,
+        // Values and references follow a cut. Charts and rules never do.
+        (Cut | Paste, Reference | Fill | Attach | Detach | Retarget | Insert | Overwrite) => false,
+        (Cut | Paste | RemoveRecords | Separate, _) => true,
+        // A move takes along what belongs to single cells, but it changes the ends of ranges.
+        (Move | MoveRecords, other) => !matches!(other, Format | Note | Clear | Overwrite | Reanchor),
+        (CutTable, Insert) | (FixedReference, Retarget) => true,
+        (Sort | SortPart, Sort | SortPart) => true,
+        (Merge, Merge | Sort | SortPart | Delete) => true,
+        (Retarget, Detach | DropDown) => true,
+        (Clear, Overwrite) => true,
+        // A cell has a single style.
+        (Format, Format) => true,
+        _ => false,
+    }
+}
+
+/// Returns true if two steps on different cells of the same rows conflict.
+fn conflict_in_same_rows(one: &Step, other: &Step) -> bool {
+    match (one.kind, other.kind) {
+        // A sort moves entire rows, and then holds the neighboring columns in place.
+        (SortPart | RemoveRecords, SortPart | RemoveRecords | Cut | Paste) => true,
+        (Sort | SortPart, Merge) => true,
+        (Cut, Fill) => one.is_reverted,
+        _ => false,
+    }
+}
+
+impl Step {
+    fn shown_kind(&self) -> ActionKind {
+        if self.is_reverted { ActionKind::Undo } else { self.kind.into() }
+    }
+
+    fn overlaps_along(&self, other: &Step, sheet: &Sheet, axis: Axis) -> bool {
+        let lines = sheet.dimension(axis);
+        let Some((one, other)) = self.ends(sheet, axis).zip(other.ends(sheet, axis)) else { return true };
+        !lines.comes_before(one[1], other[0]) && !lines.comes_before(other[1], one[0])
+    }
+
+    /// Returns true if a cell is in a new record directly below the step's range.
+    fn is_followed_by(&self, sheet: &Sheet, range: CellRange, at: Position) -> bool {
+        let slot = || sheet.rows.slot_at(at.row).map(|slot| sheet.rows.id(slot));
+        (range.rows() > 1 || self.is_reverted)
+            && at.row == range.last_row + 1
+            && slot().as_deref() != self.next_row.as_deref()
+            && sheet.is_in_list(range, at.col)
+    }
+
+    /// Returns true if the step would have included a record that was added at the end of its range.
+    fn misses_new_record(&self) -> bool {
+        matches!(self.kind, Cut | Fill | Reference | FixedReference | Attach | DropDown)
+            || self.is_reverted && matches!(self.kind, Retarget | Paste)
+    }
+}
+
+impl SheetDocument {
+    pub(super) fn clash_of_actions(&self, steps: &[Step], others: &[Step]) -> Option<Overlap> {
+        let mut pairs = steps.iter().flat_map(|one| others.iter().map(move |other| (one, other)));
+        pairs.find_map(|(one, other)| {
+            let sheet = self.workbook.sheet(&one.sheet).filter(|_| one.sheet == other.sheet)?;
+            let [rows, cols] = [Axis::Row, Axis::Col].map(|axis| one.overlaps_along(other, sheet, axis));
+            let conflicts = |one: &Step, other: &Step| {
+                rows && if cols {
+                    conflict_on_same_cells(one, other)
+                } else {
+                    conflict_in_same_rows(one, other)
+                }
+            };
+            let conflicts = |one: &Step, other: &Step| {
+                conflicts(one, other)
+                    || rows && other.kind == SortPart && self.hides_imported_cell(sheet, one)
+            };
+            if !conflicts(one, other) && !conflicts(other, one) {
+                return None;
+            }
+            let corners = [one, other].map(|step| step.range(sheet).map(|range| range.top_left()));
+            let at = corners
+                .into_iter()
+                .flatten()
+                .reduce(|one, other| Position { row: one.row.max(other.row), col: one.col.max(other.col) });
+            let kinds = [one.shown_kind(), other.shown_kind()];
+            Some(Overlap { sheet: sheet.id().clone(), at: at.unwrap_or_default(), kinds })
+        })
+    }
+
+    /// Returns true if a step has deleted a row, and with it a cell next to a sorted range that has no write
+    /// record to report that.
+    fn hides_imported_cell(&self, sheet: &Sheet, step: &Step) -> bool {
+        let rows = step.ends(sheet, Axis::Row).filter(|_| step.kind == Delete).into_iter().flatten();
+        let mut cells = rows
+            .flat_map(|row| self.displaced_cells(sheet.id(), &WriteTarget::Row(sheet.rows.id(row).into())));
+        cells.any(|key| {
+            sheet.key_for_stored(&key).is_some_and(|key| sheet.cells.contains_key(&key))
+                && self.records.for_target(sheet.id(), &WriteTarget::Cell(key.into())).next().is_none()
+        })
+    }
+
+    /// Returns true if two users each have a value of their own in a row, and none of its values was lost.
+    /// A lost value is a conflict already.
+    fn mixes_records(&self, sheet: &Sheet, row: CellRange) -> bool {
+        let mut authors = BTreeSet::new();
+        for key in row.positions().filter_map(|at| sheet.key_at(at.row, at.col)) {
+            let records = self.records.for_target(sheet.id(), &WriteTarget::Cell(shared_key(sheet, key)));
+            let entries =
+                records.filter_map(|(record, value)| Some((record.batch, Cell::from_value(value)?)));
+            match &Vec::from_iter(entries)[..] {
+                [(_, Cell::Formula(_))] => {}
+                [(batch, _)] => _ = authors.insert(self.records.author(*batch)),
+                entries if entries.iter().any(|(_, value)| Some(value) != sheet.cell(key)) => return false,
+                _ => {}
+            }
+        }
+        authors.len() > 1
+    }
+
+    pub(super) fn clash_with_writes(&self, steps: &[Step], batch: BatchId) -> Option<Overlap> {
+        let (id, writes) = self.records.cell_writes(batch)?;
+        let sheet = self.workbook.sheet(id)?;
+        let writes =
+            Vec::from_iter(writes.filter_map(|write| Some((sheet.locate_stored(write.key)?, write))));
+        let owner = self.actions.owner(batch).and_then(|id| self.actions.get(id));
+        let own_kind =
+            owner.and_then(|action| action.steps.first()).map_or(ActionKind::Edit, Step::shown_kind);
+
+        steps.iter().filter(|step| *step.sheet == **id).find_map(|step| {
+            let range = step.range(sheet)?;
+            let (at, _) = writes
+                .iter()
+                .find(|(at, write)| self.conflicts_with_write(sheet, step, range, *at, write))?;
+            // Each user's record conflicts with the other's, which is one thing to check.
+            let at = if step.kind == NewRecord { range.top_left() } else { *at };
+            Some(Overlap { sheet: id.clone(), at, kinds: [step.shown_kind(), own_kind] })
+        })
+    }
+
+    fn conflicts_with_write(
+        &self,
+        sheet: &Sheet,
+        step: &Step,
+        range: CellRange,
+        at: Position,
+        write: &CellWrite<'_>,
+    ) -> bool {
+        let is_filled = sheet.cell_at(at.row, at.col).is_some();
+        let is_entry = write.has_value && !write.is_rewrite && is_filled;
+        if range.contains((at.row, at.col)) {
+            return match step.kind {
+                Cut => step.is_reverted || !write.has_value || is_entry,
+                Paste => step.is_reverted || is_entry && sheet.rows.is_inserted(at.row),
+                RemoveRecords | Separate => true,
+                NewRecord => is_entry && !step.is_reverted && self.mixes_records(sheet, range),
+                // Another user's automatic rewrite has replaced this change.
+                Clear | Undo | Reanchor => write.is_rewrite && is_filled,
+                Insert => is_entry && !step.is_reverted && sheet.has_blank_table_row(range, at),
+                _ => false,
+            };
+        }
+        let is_in_rows = (range.first_row..=range.last_row).contains(&at.row);
+        match step.kind {
+            SortPart | RemoveRecords if is_in_rows => !sheet.is_beside_sorts(at.col),
+            RemoveRecords | RemoveDuplicates => {
+                is_entry && at.row == range.last_row + 1 && sheet.is_in_list(range, at.col)
+            }
+            Table => is_entry && is_in_rows && at.col == range.last_col + 1,
+            // A new record has copied the old formulas.
+            Overwrite => {
+                matches!(sheet.cell_at(at.row, at.col), Some(Cell::Formula(_)))
+                    && is_entry
+                    && (range.first_col..=range.last_col).contains(&at.col)
+                    && step.is_followed_by(sheet, range, at)
+            }
+            // In a table, these grow by themselves.
+            Reference | Attach | DropDown if sheet.grows_with_table(range, at.row) => false,
+            // A table gives its new records the column's formula.
+            Fill if sheet
+                .cell_at(at.row, range.first_col)
+                .is_some_and(|it| matches!(it, Cell::Formula(_))) =>
+            {
+                false
+            }
+            _ => {
+                let is_total = || self.workbook.is_total(sheet, at, range);
+                step.misses_new_record() && is_entry && step.is_followed_by(sheet, range, at) && !is_total()
+            }
+        }
+    }
+}
+
+impl Sheet {
+    /// Returns true if a column is one of a range's, or connected to them by cells in its first or last row.
+    pub(super) fn is_in_list(&self, range: CellRange, col: usize) -> bool {
+        let between = if col < range.first_col { col..range.first_col } else { range.last_col + 1..col + 1 };
+        let rows = [range.first_row.saturating_sub(1), range.first_row, range.last_row];
+        between.len() <= FIELDS_MAX
+            && between.into_iter().all(|col| rows.iter().any(|row| self.cell_at(*row, col).is_some()))
+    }
+
+    /// Returns true if a range covers a table's column, with or without the new records up to a row.
+    fn grows_with_table(&self, range: CellRange, row: usize) -> bool {
+        let grown = CellRange { last_row: row.max(range.last_row), ..range };
+        [range, grown].into_iter().any(|range| self.growth_tag(range).is_some())
+    }
+
+    /// Returns true if a sort has left a column in place.
+    fn is_beside_sorts(&self, col: usize) -> bool {
+        self.cols.at(col).is_some_and(|col| self.rows.arrangement().columns.contains_key(&*self.cols.id(col)))
+    }
+
+    /// Returns true if a table has grown over a blank row to reach a new record. That row lacks formulas.
+    fn has_blank_table_row(&self, rows: CellRange, record: Position) -> bool {
+        let table = self.tables.iter().map(|it| it.range).find(|it| it.contains((record.row, record.col)));
+        let cells = |row: usize| {
+            table
+                .into_iter()
+                .flat_map(move |it| (it.first_col..=it.last_col).map(move |col| self.cell_at(row, col)))
+        };
+        cells(record.row).any(|cell| matches!(cell, Some(Cell::Formula(_))))
+            && (rows.first_row..record.row)
+                .rev()
+                .take(FIELDS_MAX)
+                .any(|row| cells(row).all(|cell| cell.is_none()))
+    }
+}
