@@ -122,3 +122,38 @@ fn totals_keep_leaving_out_the_values_that_were_always_beside_them() {
     fixture.enter("A3", "5");
     assert_eq!(fixture.input_text("B4"), "=SUM(B1:B2)");
 }
+
+#[test]
+fn ranges_include_a_record_above_the_first() {
+    let mut fixture = sales();
+    fixture.run(json!({"do": "insert", "range": "A2", "axis": "rows"})).unwrap();
+    fixture.enter("B2", "400");
+    assert_eq!((fixture.input_text("B6"), ranges(&fixture)), ("=SUM(B2:B5)".to_owned(), ranges_to(5)));
+    assert_eq!(fixture.inputs("Summary!B1"), "=SUM(Sheet1!B4:B5)");
+
+    fixture.run(json!({"do": "undo"})).unwrap();
+    assert_eq!([fixture.input_text("B2"), fixture.input_text("B6")], ["400", "=SUM(B3:B5)"]);
+}
+
+#[test]
+fn number_above_a_list_without_a_header_is_not_a_record() {
+    let mut fixture = Fixture::with_rows("1\n2\n=SUM(A1:A2)");
+    fixture.run(json!({"do": "insert", "range": "A1", "axis": "rows"})).unwrap();
+    fixture.enter("A1", "2026");
+    assert_eq!(fixture.input_text("A4"), "=SUM(A2:A3)");
+}
+
+#[test]
+fn grand_total_grows_with_each_of_its_lists() {
+    for (total, expected) in [
+        ("=SUM(A1:A2,A6:A7)", "=SUM(A1:A3,A6:A8)"),
+        ("=SUM(A1:A2)-SUM(A6:A7)", "=SUM(A1:A3)-SUM(A6:A8)"),
+        ("=SUM(A1:A2*A6:A7)", "=SUM(A1:A2*A6:A7)"),
+        ("=SUM(SUMPRODUCT(A1:A2,A6:A7))", "=SUM(SUMPRODUCT(A1:A2,A6:A7))"),
+    ] {
+        let mut fixture = Fixture::with_rows(&format!("1\n2\n\n=SUM(A1:A2)\ncosts\n3\n4\n\n{total}"));
+        fixture.enter("A3", "5");
+        fixture.enter("A8", "6");
+        assert_eq!(fixture.input_text("A9"), expected);
+    }
+}

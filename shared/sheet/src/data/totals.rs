@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use crate::formula::convert::map_references;
 use crate::formula::scan::{FormulaToken, scan};
 use crate::{Axis, Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
@@ -102,24 +101,63 @@ impl Workbook {
         let column = CellRange { first_row: 0, ..CellRange::cell(entry) };
         let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
         let is_old = |at: &Position| is_filled(at) && !new.contains(at);
-        let is_amount = || match self.formula_at(sheet, entry) {
-            Some(formula) => {
-                !self.is_total(sheet, entry, column)
-                    && referenced_ranges(&formula).iter().all(|read| read.last_row <= entry.row)
-            }
-            None => matches!(sheet.cell_at(entry.row, entry.col), Some(Cell::Number(_))),
-        };
         let with_entry = |total: Position| {
             let above = (0..entry.row).rev().map(|row| Position { row, ..entry });
             let last_old = above.skip_while(|at| new.contains(at)).take(GAP_ROWS_MAX).find(is_old)?;
-            extend_ranges(&self.formula_at(sheet, total)?, last_old.row..entry.row).map(|_| total)
+            stops_before_new_rows(&self.formula_at(sheet, total)?, last_old.row..entry.row).then_some(total)
         };
         let below = (1..=TOTAL_ROWS_MAX).map(|rows| Position { row: entry.row + rows, ..entry });
         below
             .filter(is_filled)
-            .take_while(|at| is_old(at) && self.is_total(sheet, *at, column) && is_amount())
+            .take_while(|at| is_old(at) && self.is_total(sheet, *at, column) && self.is_amount(sheet, entry))
             .filter_map(with_entry)
             .collect()
+    }
+
+    /// Returns the total of a list if a new value is in a row that was inserted between its header and its
+    /// first record.
+    pub(crate) fn total_to_extend_upward(
+        &self,
+        sheet: &Sheet,
+        entry: Position,
+        new: &BTreeSet<Position>,
+    ) -> Option<Position> {
+        if !sheet.rows.is_inserted(entry.row) {
+            return None;
+        }
+        let cell = |row: usize| sheet.cell_at(row, entry.col);
+        let header = (0..entry.row).rev().take(GAP_ROWS_MAX).find_map(cell)?;
+        if !matches!(header, Cell::Text(_)) || !self.is_amount(sheet, entry) {
+            return None;
+        }
+
+        let is_new = |row: &usize| new.contains(&Position { row: *row, ..entry });
+        let mut below = (entry.row..).skip_while(is_new).take(GAP_ROWS_MAX);
+        let first = below.find(|row| !is_new(row) && cell(*row).is_some())?;
+        if matches!(cell(first), Some(Cell::Text(_))) {
+            return None;
+        }
+        let column = CellRange { first_row: first, ..CellRange::cell(entry) };
+        let formulas = sheet.formulas().filter_map(|(key, _)| sheet.locate(key));
+        let formulas = BTreeSet::from_iter(formulas.filter(|at| at.col == entry.col && at.row > first));
+        let total = formulas.into_iter().find(|at| self.is_total(sheet, *at, column))?;
+
+        let read = referenced_ranges(&self.formula_at(sheet, total)?);
+        let starts_below = |range: &CellRange| (entry.row + 1..=first).contains(&range.first_row);
+        let is_missed = read.iter().any(|range| range.rows() > 1 && starts_below(range))
+            && !read.iter().any(|range| range.contains((entry.row, entry.col)));
+        is_missed.then_some(total)
+    }
+
+    /// Returns true if a cell has a number, or a formula that could be a record's amount.
+    fn is_amount(&self, sheet: &Sheet, at: Position) -> bool {
+        match self.formula_at(sheet, at) {
+            Some(formula) => {
+                !self.is_total(sheet, at, CellRange { first_row: 0, ..CellRange::cell(at) })
+                    && referenced_ranges(&formula).iter().all(|read| read.last_row <= at.row)
+            }
+            None => matches!(sheet.cell_at(at.row, at.col), Some(Cell::Number(_))),
+        }
     }
 
     /// Like [`Self::totals_to_extend`], but finds the totals to the right of a new number. Its column must
@@ -201,23 +239,19 @@ pub(super) fn referenced_ranges(formula: &str) -> Vec<CellRange> {
     scan(formula).unwrap_or_default().iter().filter_map(range).collect()
 }
 
-/// Extends a formula's ranges down to the row after `ends`. Returns `None` if the formula already references
-/// a new row, or if any range ends outside `ends`, since the ranges may need to stay the same length.
-fn extend_ranges(formula: &str, ends: Range<usize>) -> Option<String> {
-    let longer = map_references(formula, |sheet, target| {
-        let (range, mut target) = (CellRange::from(target), *target);
-        if range.rows() == 1 && (range.cols() > 1 || target.last.is_none()) {
-            return (sheet.is_some() || !(ends.start + 1..=ends.end).contains(&range.last_row))
-                .then_some(target);
+/// Returns true if a formula has a range that ends in `ends`, and does not read the new rows that follow the
+/// first of these.
+fn stops_before_new_rows(formula: &str, ends: Range<usize>) -> bool {
+    let mut stops = false;
+    for token in scan(formula).unwrap_or_default() {
+        let FormulaToken::Reference { sheet: None, target, .. } = token else { continue };
+        let range = CellRange::from(&target);
+        let is_list = range.rows() > 1 || range.cols() == 1 && target.last.is_some();
+        if is_list && ends.contains(&range.last_row) {
+            stops = true;
+        } else if range.last_row > ends.start && range.first_row <= ends.end {
+            return false;
         }
-        let end = target
-            .last
-            .as_mut()?
-            .row
-            .as_mut()
-            .filter(|end| sheet.is_none() && ends.contains(&end.position))?;
-        end.position = ends.end;
-        Some(target)
-    });
-    longer.ok().filter(|longer| longer != formula && !longer.contains("#REF!"))
+    }
+    stops
 }

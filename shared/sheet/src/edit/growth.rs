@@ -9,14 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::anchors::{HostCell, add_tag};
 use super::{Axis, CellRange, EditError, Position};
 use crate::conflict::StepKind;
+use crate::formula::aggregates::paired_references;
 use crate::formula::convert::{current_address, replace_references};
 use crate::formula::stored::{StoredReference, references};
 use crate::grid::anchor;
 use crate::grid::range::bounding_range;
 use crate::{Cell, Sheet, SheetDocument, SheetEdit, Workbook};
 
-/// The prefix of the growth tags of plain lists.
-const LIST_TAG: &str = "total.";
+/// The prefixes of the growth tags of plain lists. Ranges that share their end need not share their start.
+const END_TAG: &str = "total.";
+const START_TAG: &str = "first.";
 
 /// A list that has gained records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +27,7 @@ pub(super) struct ListGrowth {
     pub(super) axis: Axis,
     /// The records that the list had before, without its header and totals.
     pub(super) records: CellRange,
-    /// The position of the last new record.
+    /// The position of the outermost new record, which is before or after the earlier ones.
     pub(super) end: usize,
 }
 
@@ -36,7 +38,7 @@ impl SheetDocument {
         self.undo_stacks.lock().split_off_growth();
     }
 
-    /// Grows the lists whose totals directly follow the `new` cells. Skips totals in `replaced`, which the
+    /// Grows the lists whose totals miss the `new` cells at either end. Skips totals in `replaced`, which the
     /// same edit overwrote.
     pub(super) fn extend_totals(
         &mut self,
@@ -54,6 +56,9 @@ impl SheetDocument {
             }
             for total in self.workbook.row_totals_to_extend(here, *entry, new) {
                 totals.insert(total, (Axis::Col, entry.col));
+            }
+            if let Some(total) = self.workbook.total_to_extend_upward(here, *entry, new) {
+                totals.insert(total, (Axis::Row, entry.row));
             }
         }
 
@@ -91,11 +96,11 @@ impl SheetDocument {
         let ListGrowth { axis, end, .. } = growth;
         self.as_growth(|document| {
             if let Some(tag) = &tag {
-                document.write_growth_mark(edit, sheet, axis, tag, end, true)?;
+                document.write_growth_mark(edit, sheet, axis, tag, end, !growth.is_at_start())?;
             }
             document.remap_attached_ranges(edit, sheet, &attached, |range| {
                 let (first, last) = range.span(axis);
-                (first < last && growth.is_covered_by(range)).then(|| range.with_span(axis, (first, end)))
+                (first < last && growth.is_covered_by(range)).then(|| growth.extend(range))
             })
         })
     }
@@ -110,21 +115,37 @@ impl SheetDocument {
 }
 
 impl ListGrowth {
-    /// Returns true if a range ends with the earlier records, or in the gap between them and the new ones.
-    fn ends_with_records(&self, range: CellRange) -> bool {
-        (self.records.span(self.axis).1..self.end).contains(&range.span(self.axis).1)
+    fn is_at_start(&self) -> bool {
+        self.end < self.records.span(self.axis).0
     }
 
-    /// Returns true if a range includes every earlier record, but not the last new one.
+    fn tag_prefix(&self) -> &'static str {
+        if self.is_at_start() { START_TAG } else { END_TAG }
+    }
+
+    /// Returns true if a range stops where the earlier records do, or in the gap before the new ones.
+    fn borders_new_records(&self, range: CellRange) -> bool {
+        let (first, last) = self.records.span(self.axis);
+        if self.is_at_start() {
+            (self.end + 1..=first).contains(&range.span(self.axis).0)
+        } else {
+            (last..self.end).contains(&range.span(self.axis).1)
+        }
+    }
+
+    /// Returns true if a range includes every earlier record, but not the outermost new one.
     fn is_covered_by(&self, range: CellRange) -> bool {
+        let (first, last) = range.span(self.axis);
         range.overlaps(&self.records)
-            && range.span(self.axis).0 <= self.records.span(self.axis).0
-            && self.ends_with_records(range)
+            && first <= self.records.span(self.axis).0
+            && last >= self.records.span(self.axis).1
+            && self.borders_new_records(range)
     }
 
     /// Returns a range as it will be once it has grown.
     fn extend(&self, range: CellRange) -> CellRange {
-        range.with_span(self.axis, (range.span(self.axis).0, self.end))
+        let (first, last) = range.span(self.axis);
+        range.with_span(self.axis, (first.min(self.end), last.max(self.end)))
     }
 }
 
@@ -158,7 +179,7 @@ impl GrowingList<'_> {
             for reference in self.growing_references(stored, home) {
                 is_needed = true;
                 let end = reference.anchors(self.growth.axis).map_or("", |[_, last]| last);
-                known.extend(anchor::tags(end).filter(|tag| tag.starts_with(LIST_TAG)));
+                known.extend(anchor::tags(end).filter(|tag| tag.starts_with(self.growth.tag_prefix())));
                 totals.extend(self.position_beside_list(home).filter(|at| Some(*at) != self.total));
             }
         }
@@ -173,7 +194,7 @@ impl GrowingList<'_> {
         let across = self.sheet.dimension(axis.other());
         let last_record = lines.id(lines.slot_at(records.span(axis).1)?);
         let first_field = across.id(across.slot_at(records.span(axis.other()).0)?);
-        Some(lines.unused_tag(format!("{LIST_TAG}{last_record}.{first_field}")))
+        Some(lines.unused_tag(format!("{}{last_record}.{first_field}", self.growth.tag_prefix())))
     }
 
     /// Returns a stored formula with its growing ranges tagged, or `None` if nothing changes.
@@ -192,26 +213,29 @@ impl GrowingList<'_> {
         let axis = self.growth.axis;
         let length = |range: CellRange| range.span(axis).1 - range.span(axis).0;
         let mut growing = Vec::new();
-        let mut growing_lengths = Vec::new();
-        let mut other_lengths = Vec::new();
+        let mut others = Vec::new();
         for reference in references(stored).filter(|reference| reference.last.is_some()) {
             let sheet = reference.sheet.map_or(home.map(|(sheet, _)| sheet), |id| self.workbook.sheet(id));
             let Some(sheet) = sheet else { continue };
             let Some(address) = current_address(sheet, &reference) else { continue };
             let range = CellRange::from(&address);
             if sheet.id() == self.sheet.id() && self.grows(&reference, range, home) {
-                growing.push(reference);
-                growing_lengths.push(length(range));
+                growing.push((reference, length(range)));
             } else {
-                other_lengths.push(length(range));
+                others.push((reference, length(range)));
             }
         }
 
         // The arguments of functions such as SUMPRODUCT must keep the same size.
-        if growing_lengths.iter().any(|length| *length > 0 && other_lengths.contains(length)) {
-            growing.clear();
+        if !growing.is_empty() && !others.is_empty() {
+            let paired = paired_references(stored);
+            others.retain(|(reference, length)| *length > 0 && paired.contains(reference));
+            let has_partner = |length: &usize| others.iter().any(|(_, other)| other == length);
+            if growing.iter().any(|(reference, length)| paired.contains(reference) && has_partner(length)) {
+                return Vec::new();
+            }
         }
-        growing
+        growing.into_iter().map(|(reference, _)| reference).collect()
     }
 
     /// Returns true if this range on the list's sheet grows.
@@ -219,7 +243,7 @@ impl GrowingList<'_> {
         let growth = &self.growth;
         // `A2:C2` is a record, not a list of one record.
         let (first, last) = range.span(growth.axis);
-        if !growth.ends_with_records(range) || first == last && range.cell_count() > 1 {
+        if !growth.borders_new_records(range) || first == last && range.cell_count() > 1 {
             return false;
         }
         let Some((sheet, key)) = home else { return growth.is_covered_by(range) };
@@ -250,8 +274,10 @@ impl GrowingList<'_> {
             matches!(self.sheet.cell_at(at.row, at.col), Some(Cell::Number(_) | Cell::Formula(_)))
                 && self.new.is_some_and(|new| !new.contains(&at))
         };
+        let (first, last) = range.span(axis);
+        let added = if self.growth.is_at_start() { (end, first - 1) } else { (last + 1, end) };
         range.span(axis.other()) == CellRange::cell(total).span(axis.other())
-            && range.with_span(axis, (range.span(axis).1 + 1, end)).positions().any(is_old_value)
+            && range.with_span(axis, added).positions().any(is_old_value)
     }
 
     /// Returns a formula's position if it is on the list's sheet, but not in one of the records.
@@ -268,9 +294,14 @@ impl Sheet {
         let ranges = references(stored)
             .filter(|reference| reference.sheet.is_none() && reference.last.is_some())
             .filter_map(|reference| Some(CellRange::from(&current_address(self, &reference)?)))
-            .filter(|range| range.span(axis).1 < end && (range.cell_count() == 1 || range.len(axis) > 1));
+            .filter(|range| range.cell_count() == 1 || range.len(axis) > 1);
+        let (before, others): (Vec<_>, Vec<_>) = ranges.partition(|range| range.span(axis).1 < end);
+        if others.iter().any(|range| range.span(axis).0 <= end) {
+            return None;
+        }
         // Of the ranges that end last, the shortest leaves out the header.
-        let summed = ranges.max_by_key(|range| (range.span(axis).1, range.span(axis).0))?;
+        let summed = before.into_iter().max_by_key(|range| (range.span(axis).1, range.span(axis).0));
+        let summed = summed.or_else(|| others.into_iter().min_by_key(|range| range.span(axis)))?;
         Some(self.with_adjacent_fields(self.without_header(summed, axis), axis))
     }
 

@@ -12,11 +12,12 @@
 //! - [`stored`]: reads and writes the stored form.
 //! - [`convert`]: converts between the two forms: [`to_stored`], [`to_display`], [`shift`].
 //! - [`references`]: references in a formula that is being typed. [`structured`]: references to tables.
-//! - `names`: replaces defined names.
+//! - `names`: replaces defined names. `aggregates`: ranges that can grow independently.
 //! - `known_moves`: tracks row and column moves while a formula is being typed.
 //! - [`functions`]: the function catalog, with help and metadata.
 //! - [`check`]: limits on length and nesting, checked before any engine parses a formula.
 
+pub(crate) mod aggregates;
 pub mod check;
 pub mod convert;
 pub mod functions;

@@ -116,7 +116,7 @@ export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): ArrowDirection |
 }
 
 /** Returns the selection after a cell has been edited. With `staysInRange`, the active cell moves within a selected range. */
-export function afterEntry(model: Model, from: CellPosition, way: CellPosition | null, staysInRange: boolean): Selection {
+export function afterEntry(model: Model, from: CellPosition, way: ArrowDirection | null, staysInRange: boolean): Selection {
   if (way !== null && staysInRange && String(from) === String(model.selection.active)) return step(model, model.selection, way)
   const at = way === null ? from : next(model, from, way)
   return model.displayedSelection({ active: at, extent: at })
