@@ -16,6 +16,7 @@ use crate::i18n::tr;
 use crate::page::PageInput;
 use crate::session::Listing;
 use crate::session::status::DocumentStatus;
+use crate::sheet::grid::Grid;
 use crate::ui::accessible::{menu_button, tool_button};
 use crate::ui::adaptive::show_if_fits;
 use crate::ui::banner::Banner;
@@ -118,6 +119,7 @@ impl MainWindow {
             closing.emit(AppMsg::Closing);
             glib::Propagation::Stop
         });
+        root.connect_is_active_notify(announce_focused_grid);
         let lost = sender.input_sender().clone();
         let keys = TypeAhead::attach(root, &stack, move || lost.emit(AppMsg::LostKey));
         let held = Rc::clone(&keys);
@@ -387,4 +389,13 @@ fn return_focus_on_close(menu: &gtk::Popover, to: relm4::Sender<AppMsg>) {
             }
         });
     });
+}
+
+/// Tells screen readers again that the grid has the focus. GTK 4.8 does not when a window becomes active, and
+/// Orca then ignores the moves in the grid.
+fn announce_focused_grid(window: &adw::ApplicationWindow) {
+    if let Some(grid) = RootExt::focus(window).filter(|widget| window.is_active() && widget.is::<Grid>()) {
+        RootExt::set_focus(window, gtk::Widget::NONE);
+        grid.grab_focus();
+    }
 }

@@ -38,16 +38,20 @@ class Reader:
         self.bus = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
         self.pid, self.name = pid, None
         self.unpacked, self.children, self.expiry = {}, {}, 0
-        self.announced = None
+        self.announced, self.focused = None, None
 
     def announcements(self):
-        """Returns the new accessible names that have been announced since the first call."""
-        def add(_bus, _sender, _path, _interface, _signal, arguments):
-            self.announced.append({"role": "label", "name": "", "description": "", "text": arguments[3], "pressed": False})
+        """Returns the new accessible names that have been announced since the first call. Like Orca, this
+        only follows the widget that has last reported the focus, or the window once that becomes active."""
+        def add(_bus, _sender, path, _interface, _signal, arguments):
+            if arguments[0] in ("active", "focused") and arguments[1]:
+                self.focused = path
+            elif arguments[0] == "accessible-name" and self.focused in (None, path):
+                self.announced.append({"role": "label", "name": "", "description": "", "text": arguments[3], "pressed": False})
 
         if self.announced is None:
             self.announced = []
-            event = ("org.a11y.atspi.Event.Object", "PropertyChange", None, "accessible-name")
+            event = ("org.a11y.atspi.Event.Object", None, None, None)
             self.bus.signal_subscribe(self.name, *event, Gio.DBusSignalFlags.NONE, add)
         # The bus handles a connection's messages in order, so the subscription is in effect after this call.
         self.find_application()

@@ -40,7 +40,9 @@ fn collaboratively_edited_budget_has_correct_totals() {
         ana.press(&["Return"]);
     }
     // Ben totals the bills on a separate sheet. He clicks "+", types a formula, and selects Ana's cells.
-    ben.wait_for("Ana is on her last row", |screen| screen.has_description("A1: 2026-02-01; Ana at A6"));
+    ben.wait_for("Ana is on her last row", |screen| {
+        screen.sheet().as_deref() == Some("A1: 2026-02-01; Ana at A6")
+    });
     ben.click("Add sheet");
     ben.wait_for("Ben's sheet is active", |screen| screen.is_active_tab("Sheet2"));
     ben.type_text("Income");

@@ -84,7 +84,8 @@ fn excel_keys_do_the_same_in_both_apps() {
 
     let ana = desktop.sheet("Ana", "window");
     ana.wait_for_label("All changes saved");
-    ana.press(&["shift+Right", "shift+Down"]);
+    ana.press_and_hear("shift+Right", "A1: empty; A1 to B1 selected");
+    ana.press(&["shift+Down"]);
     ana.type_text("Apple\t2\tap\t=B1*2\t");
     ana.go_to("A3");
     ana.type_text("ap");
@@ -106,11 +107,11 @@ fn keys_wait_for_a_slow_command() {
     let desktop = Desktop::new(Backend::new());
     let ana = desktop.sheet("Ana", "slow");
     ana.wait_for_label("All changes saved");
-    ana.type_text("7\n");
-    ana.press(&["ctrl+g"]);
-    ana.type_text("A1:A20000\n");
+    ana.press(&["7", "Return", "ctrl+g"]);
+    ana.type_text("A1:A20000");
     // The new sheet is queued behind the fill.
-    ana.press(&["ctrl+d", "shift+F11", "l", "a", "t", "e", "Return"]);
+    ana.press(&["Return", "ctrl+d", "shift+F11", "l", "a", "t", "e", "Return"]);
     desktop.backend.wait_for_csv("slow", "Sheet2", "late");
-    assert!(!desktop.backend.wait_for_csv("slow", "Sheet1", "7").contains("late"));
+    let filled = desktop.backend.wait_for_csv("slow", "Sheet1", "7");
+    assert_eq!(filled.lines().filter(|line| *line == "7").count(), 20_000);
 }
