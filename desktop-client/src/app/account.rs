@@ -292,14 +292,13 @@ impl Panel<Account> {
             members::show_credential(&panel.parts.made, root, &issued);
             Ok(())
         });
-        let (sessions, own, member) = (self.sessions_button(id, &name), id.to_owned(), path.clone());
+        let sessions = self.sessions_button(id, &name);
+        let own = id.to_owned();
         let email = self.button(tr("Email…"), tr("Your email address"), async move |panel| {
             let members: Vec<TeamMember> = panel.api.list("/members").await?;
             let known =
                 members.into_iter().find(|it| it.id == own).and_then(|it| it.email).unwrap_or_default();
-            let message = [tr("Your email address"), "", tr("Email"), tr("_Save")];
-            let Some(email) = dialogs::prompt(&panel.window, message, &known).await else { return Ok(()) };
-            panel.api.send_command(Method::PATCH, &member, json!({ "email": email })).await
+            panel.prompt_for_email(tr("Your email address"), &own, &known).await
         });
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {
             if let Some(name) =

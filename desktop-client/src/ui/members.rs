@@ -40,9 +40,14 @@ struct MembersDialog {
 pub fn show_credential(rows: &Rows, root: &str, issued: &Value) {
     let name = issued["member"]["name"].as_str().unwrap_or_default();
     if let Some(address) = issued["address"].as_str() {
-        let hint =
-            tr("This single-use link expires in 7 days. Copy it now, as you won’t be able to see it again.");
-        rows.show_copyable(&tr!("Invitation for {name}", name), format!("{root}{address}"), hint);
+        let hint = match issued["member"]["email"].as_str().filter(|_| issued["mailed"] == true) {
+            Some(email) => tr!("This single-use link is on its way to {email}. It expires in 7 days.", email),
+            None => tr(
+                "This single-use link expires in 7 days. Copy it now, as you won’t be able to see it again.",
+            )
+            .into(),
+        };
+        rows.show_copyable(&tr!("Invitation for {name}", name), format!("{root}{address}"), &hint);
     } else {
         let token = issued["token"].as_str().unwrap_or_default();
         let hint = tr("Copy this token now. You won’t be able to see it again.");
@@ -106,9 +111,11 @@ impl Panel<MembersDialog> {
         };
         let details = join_details(&[email.as_deref().unwrap_or_default(), details]);
         let budget = self.budget_button(id, name, *budget);
+        let address = self.email_button(id, name, email.clone().unwrap_or_default());
+        address.set_visible(*state != MemberState::Program);
         if own == Some(id) {
             let role = gtk::Label::new(Some(label_for(&ROLES, role)));
-            return Some(row(name, &details, [role.upcast(), budget.upcast()]));
+            return Some(row(name, &details, [role.upcast(), address.upcast(), budget.upcast()]));
         }
         let (path, question) = (format!("/members/{id}"), tr!("Remove {name}?", name));
         let (changed, invitations) = (path.clone(), format!("{path}/invitations"));
@@ -150,11 +157,22 @@ impl Panel<MembersDialog> {
             invite.upcast(),
             sessions.upcast(),
             role.upcast(),
+            address.upcast(),
             budget.upcast(),
             suspend.upcast(),
             remove.upcast(),
         ];
         Some(row(name, &details, controls))
+    }
+
+    /// Creates a button that changes a member's email address.
+    fn email_button(self: &Rc<Self>, id: &str, name: &str, current: String) -> gtk::Button {
+        let id = id.to_owned();
+        let title = tr!("Email address of {name}", name);
+        self.button(tr("Email"), &title.clone(), async move |panel| {
+            panel.prompt_for_email(&title, &id, &current).await?;
+            Box::pin(panel.read()).await
+        })
     }
 
     /// Creates a button that opens a member's budget.
@@ -202,6 +220,32 @@ impl Panel<MembersDialog> {
 }
 
 impl<T: 'static> Panel<T> {
+    /// Prompts for a member's new email address, and then for the code that confirms it, if one is needed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address is rejected or a request fails.
+    pub async fn prompt_for_email(&self, title: &str, member: &str, current: &str) -> PanelResult {
+        let answer = dialogs::prompt(&self.window, [title, "", tr("Email"), tr("_Save")], current);
+        let Some(email) = answer.await else { return Ok(()) };
+        let path = format!("/members/{member}/email");
+        let status: Value = self.api.call(Method::PUT, &path, json!({ "email": email })).await?;
+        if status["needs_code"] != true {
+            return Ok(());
+        }
+
+        let path = format!("{path}/confirmation");
+        let mut hint = tr!("Enter the code that was sent to {email}.", email);
+        loop {
+            let message = [tr("Confirm your email address"), &hint, tr("Code"), tr("Confirm")];
+            let Some(code) = dialogs::prompt(&self.window, message, "").await else { return Ok(()) };
+            match self.api.send_command(Method::POST, &path, json!({ "code": code })).await {
+                Ok(()) => return Ok(()),
+                Err(error) => hint = error.to_string(),
+            }
+        }
+    }
+
     /// Creates a button that opens a member's sessions.
     pub fn sessions_button(self: &Rc<Self>, id: &str, name: &str) -> gtk::Button {
         let (path, title) = (format!("/members/{id}/sessions"), tr!("Sessions of {name}", name));

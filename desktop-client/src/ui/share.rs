@@ -235,7 +235,7 @@ impl Panel<ShareDialog> {
         row(name, &join_details(&[label_for(&ROLES, &role), &end]), [revoke.upcast()])
     }
 
-    /// The path for changing the settings.
+    /// The path for replacing or removing the settings.
     fn path(&self) -> String {
         let id = &self.parts.id;
         if self.parts.is_folder { format!("/folders/{id}") } else { format!("/documents/{id}/sharing") }
@@ -329,20 +329,16 @@ impl Panel<ShareDialog> {
         row("", "", [hbox(6, &[&person_widget, &role_widget, &add]).upcast()])
     }
 
-    /// Grants a permission to one member or to everyone. Other permissions may have changed while the dialog
-    /// was open.
+    /// Grants a permission to one member or to everyone. Other grants stay as they are.
     async fn grant(self: &Rc<Self>, member: Option<String>, right: Permission) -> PanelResult {
-        let Some(mut sharing) = self.sharing().await? else { return Ok(()) };
-        match (member, right) {
-            (None, Permission::Role(role)) => sharing.workspace = role,
-            (None, Permission::Owner) => {}
-            (Some(id), Permission::Role(None)) => _ = sharing.people.remove(&id),
-            (Some(id), Permission::Role(Some(role))) => _ = sharing.people.insert(id, role),
-            (Some(id), Permission::Owner) => {
-                _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), AccessRole::Admin)
-            }
-        }
-        let done = self.api.send_command(Method::PUT, &self.path(), json!(sharing)).await;
+        let change = match (member, right) {
+            (member, Permission::Owner) => json!({ "owner": member }),
+            (None, Permission::Role(role)) => json!({ "workspace": role }),
+            (Some(id), Permission::Role(role)) => json!({ "people": { id: role } }),
+        };
+        let kind = if self.parts.is_folder { "folders" } else { "documents" };
+        let path = format!("/{kind}/{}/sharing", self.parts.id);
+        let done = self.api.send_command(Method::PATCH, &path, change).await;
         done.and(self.load_members().await)
     }
 }

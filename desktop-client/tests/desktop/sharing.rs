@@ -48,6 +48,11 @@ fn app_manages_accounts_folders_and_access_requests() {
     window.click("Sign out: 127.0.0.1");
     window.wait_for_label("Not signed in on any device.");
     window.press(&["Escape"]);
+    window.click("Email address of Ana");
+    window.wait_for_label("Cancel");
+    window.type_text("ana@team.example");
+    window.press(&["Return"]);
+    window.wait_for_label("ana@team.example · Suspended");
     window.shot("members");
     window.click("Budget of Ana");
     window.wait_for_label("Storage (MiB)");

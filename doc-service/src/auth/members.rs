@@ -22,6 +22,7 @@ use shared::resp::Value;
 
 use super::AccessRole;
 use super::authorizer::now_secs;
+use super::email::EmailState;
 use super::folders::{self, Folders};
 use super::member_cache::MemberCache;
 use super::revocations::Revocations;
@@ -78,6 +79,12 @@ pub struct Account {
     /// The identity provider that assigned `subject`. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
+    /// The sponsors of the address through which `subject` was linked.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub subject_sponsors: BTreeSet<String>,
+    /// The origin of the member's address.
+    #[serde(default, skip_serializing_if = "EmailState::is_empty")]
+    pub email: EmailState,
     /// The administrator who created the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_by: Option<String>,
@@ -235,7 +242,7 @@ impl Members {
 
 impl Team {
     /// Reapplies revocations. A member whose account is outdated is suspended, and loses an email address
-    /// that they may have replaced.
+    /// that may have been replaced.
     pub fn revoke(&mut self, revoked: &Revocations) {
         self.folders.revoke(revoked);
         for (id, account) in &mut self.accounts {
@@ -244,8 +251,8 @@ impl Team {
                 account.remove();
             } else if revoked.contains(&account.version_id()) {
                 (account.member.suspended, account.version) = (true, random_id());
-                let can_replace = account.subject.is_none() && account.member.state == MemberState::Active;
-                account.member.email.take_if(|_| can_replace);
+                account.member.email.take_if(|_| account.subject.is_none());
+                account.email.pending = None;
             }
         }
     }
@@ -268,6 +275,7 @@ impl Team {
             account.passes.retain(|_, pass| {
                 pass.by.iter().chain(&pass.sponsors).all(|by| by == id || admins.contains(by))
             });
+            account.revoke_orphaned_identities(&admins);
         }
     }
 
@@ -392,6 +400,8 @@ impl Team {
             member,
             subject: None,
             issuer: None,
+            subject_sponsors: BTreeSet::new(),
+            email: EmailState::default(),
             added_by: None,
             version: String::new(),
             passes: BTreeMap::new(),
@@ -413,14 +423,6 @@ impl Account {
         (self.member.role, self.member.suspended) = (role, suspended);
     }
 
-    /// Sets the member's lowercase email address, and revokes the links that were sent to the previous one.
-    pub fn set_email(&mut self, email: &str) {
-        if self.member.email.replace(email.to_owned()).is_some_and(|old| old != email) {
-            self.version = random_id();
-            self.passes.retain(|_, pass| !pass.is_mailed);
-        }
-    }
-
     fn version_id(&self) -> String {
         format!("{}-{}", self.member.id, self.version)
     }
@@ -433,6 +435,7 @@ impl Account {
         }
         if !pass.is_invitation && self.member.state == MemberState::Invited {
             self.member.state = MemberState::Active;
+            self.email.confirm();
         }
         let id = random_id();
         self.passes.insert(id.clone(), pass.clone());
@@ -456,6 +459,7 @@ impl Account {
             invitation.ok_or(MemberError::Unknown)?;
         if by.as_ref() != Some(&self.member.id) {
             self.passes.clear();
+            self.email.pending = None;
             // A new member does not depend on the administrator who created their account.
             let is_from_creator = self.member.state == MemberState::Invited && by == self.added_by;
             sponsors.extend(by.filter(|_| !is_from_creator));

@@ -11,6 +11,7 @@
 //!   keys. [`jwks`]: the keys they publish.
 //! - [`links`]: share links, stored in the cluster. [`authorization`]: an open connection's access.
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
+//! - [`email`]: confirming and changing an address.
 //! - [`folders`]: shared folders, whose documents inherit their permissions.
 //! - `member_cache`: a copy of the member list for when its shard is down.
 //! - [`revocations`]: keeps access revoked after a repair or a restore.
@@ -27,6 +28,7 @@ pub mod authorizer;
 pub mod claims;
 pub mod command;
 mod denied;
+pub mod email;
 pub mod first_link;
 pub mod folders;
 pub mod jwks;

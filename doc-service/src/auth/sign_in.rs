@@ -38,7 +38,10 @@ impl Account {
     pub fn sign_in_link(&mut self) -> (TeamMember, String, MemberCredential) {
         let (now, lifetime) = (now_secs(), SIGN_IN_LINK_MINUTES * 60);
         self.passes.retain(|_, pass| !pass.is_mailed || pass.is_valid());
-        let is_recent = |pass: &MemberCredential| pass.is_mailed && pass.expires > Some(now + lifetime / 2);
+        let is_recent = |pass: &MemberCredential| {
+            let is_sign_in_link = pass.is_mailed && pass.by.as_ref() == Some(&self.member.id);
+            is_sign_in_link && pass.expires > Some(now + lifetime / 2)
+        };
         if let Some((id, pass)) = self.passes.iter().find(|(_, pass)| is_recent(pass)) {
             return (self.member.clone(), id.clone(), pass.clone());
         }
@@ -48,6 +51,7 @@ impl Account {
             is_mailed: true,
             expires,
             by,
+            sponsors: self.email.sponsors.clone(),
             ..Default::default()
         })
     }
@@ -117,7 +121,9 @@ impl Auth {
         from: String,
     ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
-            Ok(link_account(team, person, domains)?.issue(MemberCredential::session(&from)))
+            let account = link_account(team, person, domains)?;
+            let sponsors = account.subject_sponsors.clone();
+            Ok(account.issue(MemberCredential { sponsors, ..MemberCredential::session(&from) }))
         };
         let issued = self.members.update(issue).await?;
         Ok(self.complete_sign_in(issued, from, "identity provider").await)
@@ -150,6 +156,9 @@ fn link_account<'t>(
     if account.subject.is_none() {
         account.passes.clear();
     }
+    if account.subject.as_ref() != Some(&person.subject) || account.issuer.as_ref() != Some(&person.issuer) {
+        account.subject_sponsors = account.email.sponsors.clone();
+    }
     (account.issuer, account.subject) = (Some(person.issuer.clone()), Some(person.subject.clone()));
     Ok(account)
 }
@@ -175,11 +184,15 @@ fn find_or_create_member(
     let known = known.min_by_key(|it| (it.member.state == MemberState::Removed, !is_linked(it)));
     let is_unconfirmed = team.accounts.values().any(|it| it.issuer.is_none() && has_subject(it));
     let refused = |message: String| Err(MemberError::Conflict(ErrorCode::Conflict, message));
+    let is_email_confirmed = known.is_some_and(Account::has_confirmed_email);
     match (known.map(|account| &account.member), email.clone()) {
         (Some(member), _) if member.state == MemberState::Removed => {
             refused(format!("{} was removed", member.name))
         }
         (Some(member), _) if member.suspended => refused(format!("{} is suspended", member.name)),
+        (Some(_), Some(email)) if !is_email_confirmed => refused(format!(
+            "a member has entered {email} without confirming it: ask an administrator to check the address"
+        )),
         (Some(member), _) => Ok(member.id.clone()),
         (None, None) => refused("the identity provider did not return a verified email address".to_owned()),
         (None, Some(email)) if is_unconfirmed => refused(format!(
@@ -243,6 +256,27 @@ mod tests {
         let eve = &team.accounts[&eve].member;
         assert_eq!((&eve.name[..], eve.role), ("eve@team.example", AccessRole::Write));
         assert_eq!(sign_in_at("new", &mut team, "2", "ana@team.example"), ana);
+    }
+
+    #[test]
+    fn only_a_confirmed_address_links_an_account() {
+        // Earlier versions let members enter any address.
+        let stored = br#"{"subject":null,"member":{"id":"ana","name":"Ana","email":"ana@team.example",
+            "role":"write","state":"active","created":0}}"#;
+        let mut team = Team::from_fields([("ana", &stored[..])].into_iter());
+        assert_eq!(sign_in_at("a", &mut team, "1", "ana@team.example"), None);
+        team.account("ana").unwrap().set_email("ana@team.example", ["root".to_owned()].into());
+        assert_eq!(sign_in_at("a", &mut team, "1", "ana@team.example"), Some("ana".into()));
+    }
+
+    #[test]
+    fn link_through_an_address_ends_with_the_administrator_who_set_it() {
+        let mut team = Team::default();
+        let ben = team.add("Ben", None, AccessRole::Write, MemberState::Active).unwrap();
+        ben.set_email("eve@else.example", ["eve".to_owned()].into());
+        let id = sign_in_at("a", &mut team, "eve", "eve@else.example").unwrap();
+        team.account(&id).unwrap().revoke_orphaned_identities(&Default::default());
+        assert_eq!(sign_in_at("a", &mut team, "eve", "eve@else.example"), None);
     }
 
     #[test]

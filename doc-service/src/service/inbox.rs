@@ -1,6 +1,6 @@
 //! Notifies members in their inbox, and by email if an SMTP server is configured.
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::{InboxItem, InboxKind, MemberState, TeamMember};
@@ -13,6 +13,7 @@ use super::Service;
 use crate::auth::members::Account;
 use crate::auth::{AccessRole, Claims};
 use crate::store::inbox::Inbox;
+use crate::store::outbox::mail::Email;
 
 /// Timeout for adding an item to an inbox.
 const ADD_DEADLINE: Duration = Duration::from_secs(2);
@@ -42,7 +43,9 @@ impl Service {
     ) {
         let Event { claims, guest_name, document, title, text } = event;
         let by = Author { name: claims.author().name.or(guest_name.map(From::from)), ..claims.author() };
+        let cause = claims.holder().map(|it| it.key).unwrap_or_default();
         let mut additions = Vec::new();
+        let mut emails = Vec::new();
         for (member, kind, role) in recipients {
             if !member.has_access()
                 || member.state == MemberState::Program
@@ -57,9 +60,12 @@ impl Service {
             if let Some((mail, email)) = self.mail.as_ref().zip(member.email.as_ref()) {
                 let is_request = kind == InboxKind::AccessRequest;
                 let path = document.filter(|_| !is_request).map_or("/".into(), DocumentId::web_app_path);
-                let (subject, cause) = (summary(&item), claims.holder().map(|it| it.key).unwrap_or_default());
+                let subject = summary(&item);
                 let quote: String = text.lines().map(|line| format!("> {line}\n")).collect();
-                mail.send(&cause, email, &subject, format!("{subject}.\n\n{quote}\n{}\n", mail.url(&path)));
+                let text = format!("{subject}.\n\n{quote}\n{}\n", mail.url(&path));
+                let email =
+                    Email { member: member.id.clone(), to: email.clone(), subject, text, invitation: None };
+                emails.push(mail.send(&cause, email));
             }
             additions.push(async move {
                 let added = timeout(ADD_DEADLINE, Inbox::of(&self.client, &member.id).add(&item)).await;
@@ -68,7 +74,8 @@ impl Service {
                 }
             });
         }
-        if !join_all(additions).await.is_empty() {
+        let (added, _) = join(join_all(additions), join_all(emails)).await;
+        if !added.is_empty() {
             ChangeTopic::List(DEFAULT_WORKSPACE).publish(&self.client);
         }
     }

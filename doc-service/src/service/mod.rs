@@ -36,7 +36,6 @@ use crate::room::save::ticker::SaveSchedule;
 use crate::runtime::announce;
 use crate::runtime::health::Health;
 use crate::runtime::log::UnauthenticatedLog;
-use crate::runtime::mail::Mailer;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
@@ -46,6 +45,7 @@ use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
 use crate::store::history::store::Store;
 use crate::store::memory::MemoryBudget;
+use crate::store::outbox::mail::Mailer;
 use crate::store::redaction::RedactedStates;
 use crate::store::search::DocumentFinder;
 
@@ -133,7 +133,7 @@ impl Service {
             health: Health::new(client.clone()),
             oidc: settings.auth.oidc.clone(),
             sign_ins: PermitPool::new(SIGN_INS_MAX, SIGN_INS_MAX / 2),
-            mail: settings.auth.mail.clone().map(Mailer::new),
+            mail: settings.auth.mail.clone().map(|mail| Mailer::new(client.clone(), auth.clone(), mail)),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
             finder: DocumentFinder::new(client.clone(), auth.clone(), settings.index.clone()),

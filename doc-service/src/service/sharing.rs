@@ -25,7 +25,8 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// Fails if the document is missing or a cluster request fails.
+    /// Returns [`CatalogError::AccessChanged`] if `old` is out of date. Also fails if the document is missing
+    /// or a cluster request fails.
     pub async fn set_access(&self, old: &Meta, new: Meta) -> Result<Meta, CatalogError> {
         let meta = self.store_access(old, new).await?;
         self.auth.broadcast_permission_change(PermissionChange::Document(meta.id.clone())).await;
@@ -77,8 +78,8 @@ impl Service {
         Ok(Meta { folder, shared_folders, ..meta })
     }
 
-    /// Sets a folder's sharing settings, and returns the previous ones. The documents in it that the caller
-    /// manages inherit them.
+    /// Replaces a folder's sharing settings with the result of `change`, and returns the old and the new
+    /// ones. The documents in it that the caller manages inherit them.
     ///
     /// # Errors
     ///
@@ -87,8 +88,8 @@ impl Service {
         &self,
         claims: &Claims,
         path: &str,
-        sharing: &Sharing,
-    ) -> Result<Sharing, CatalogError> {
+        change: impl Fn(Sharing) -> Result<Sharing, CatalogError>,
+    ) -> Result<(Sharing, Sharing), CatalogError> {
         let documents = self.documents_in(path).await?;
         let share = |folders: &mut Folders| {
             let old = folders.id_of(path).and_then(|id| folders.0.get(id)).map(|it| it.sharing.clone());
@@ -96,6 +97,7 @@ impl Service {
                 Some(_) => require_manager(claims, folders, path)?,
                 None => check_unclaimed(claims, folders, path, &documents)?,
             }
+            let sharing = change(old.clone().unwrap_or_default())?;
             let owner = old.as_ref().and_then(Sharing::owner).or(claims.member());
             let transfers_ownership = owner != sharing.owner() && (old.is_none() || owner != claims.member());
             if transfers_ownership && !claims.is_global_admin() {
@@ -113,9 +115,9 @@ impl Service {
                 ));
             }
             let before = folders.clone();
-            Ok((folders.share(path, sharing.clone()), old.unwrap_or_default(), before))
+            Ok((folders.share(path, sharing.clone()), old.unwrap_or_default(), sharing, before))
         };
-        let (id, old, folders) = self.change_folders(share).await?;
+        let (id, old, sharing, folders) = self.change_folders(share).await?;
         let mut changes = Vec::new();
         for meta in documents.into_iter().filter(|it| !it.shared_folders.contains(&id) && !it.quarantined) {
             // An administrator must not share a private document merely because of its folder's name.
@@ -127,7 +129,7 @@ impl Service {
                 changes.push((meta.clone(), Meta { shared_folders, ..meta }));
             }
         }
-        self.store_all(changes).await.map(|()| old)
+        self.store_all(changes).await.map(|()| (old, sharing))
     }
 
     /// Stops sharing a folder. Its documents keep their own permissions.
@@ -249,19 +251,14 @@ impl Service {
 
     async fn store_access(&self, old: &Meta, mut new: Meta) -> Result<Meta, CatalogError> {
         let revocations = &self.auth.revocations;
-        let (is_outdated, mut old) = (revocations.is_outdated(old), old.clone());
-        let revokes = is_outdated
+        let revokes = revocations.is_outdated(old)
             || new.sharing.is_stricter_than(&old.sharing)
             || old.shared_folders.iter().any(|id| !new.shared_folders.contains(id));
         if revokes {
             new.sharing_version = new_sharing_version();
         }
-        if is_outdated {
-            // `old` hides the stored folders, which must be overwritten.
-            old.shared_folders = vec![String::from("outdated")];
-        }
-        let meta = self.catalog.set_access(&old, new).await?;
-        revocations.add(Vec::from_iter(revokes.then(|| sharing_id(&old)))).await;
+        let meta = self.catalog.set_access(old, new, revocations).await?;
+        revocations.add(Vec::from_iter(revokes.then(|| sharing_id(old)))).await;
         Ok(meta)
     }
 }

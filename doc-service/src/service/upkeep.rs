@@ -12,12 +12,12 @@ use super::Service;
 use crate::auth::members::MemberError;
 use crate::runtime::announce::PermissionChange;
 use crate::runtime::fetch::Failure;
-use crate::runtime::mail::Mailer;
 use crate::store::audit;
 use crate::store::budgets::StorageReservation;
 use crate::store::catalog::{CatalogError, Meta};
 use crate::store::history::erasure::REVOKED;
 use crate::store::history::usage::trash_bytes;
+use crate::store::outbox::mail::Mailer;
 
 /// Interval for loading the revocations that other services have recorded.
 const REVOCATIONS_LOAD_INTERVAL: Duration = Duration::from_secs(60);

@@ -57,6 +57,41 @@ await serve({
     return faults
   },
 
+  async changeEmail ({ invitation, email }) {
+    await open(`join=${invitation}`)
+    await press('Sign in')
+    await press('Main menu')
+    await page.getByRole('menuitem', { name: 'Your email address' }).click()
+    await page.getByLabel('Email', { exact: true }).fill(email)
+    await press('Save')
+  },
+
+  async confirmAndRepairEmail ({ code }) {
+    const field = page.getByLabel('Enter the code that was sent to ana@team.example.')
+    await field.fill('wrong')
+    await page.keyboard.press('Enter')
+    await page.getByText('The code is wrong or has expired').waitFor()
+    await shot('confirm-email')
+    await field.fill(code)
+    await page.keyboard.press('Enter')
+    await field.waitFor({ state: 'detached' })
+
+    await press('Main menu')
+    await page.getByRole('menuitem', { name: 'Members' }).click()
+    await page.getByText('ana@team.example').waitFor()
+    await press('Email address of Ben')
+    await page.getByRole('dialog', { name: 'Email address of Ben' }).getByLabel('Email').fill('ben@team.example')
+    await page.keyboard.press('Enter')
+    await page.getByText('ben@team.example').waitFor()
+
+    await page.getByLabel('Name', { exact: true }).fill('Cleo')
+    await page.getByLabel('Email', { exact: true }).fill('cleo@team.example')
+    await press('Invite')
+    await page.getByText('on its way to cleo@team.example').waitFor()
+    await accessible(page)
+    await shot('addresses')
+  },
+
   async shareFolder () {
     const newDocument = async () => {
       await press('New document')

@@ -102,6 +102,7 @@ def team(call):
 
     as_ana, as_ben = sign_in(ana), sign_in(ben)
     call("share_document", "plan", body={"owner": ana, "people": {ben: "read"}})
+    call("update_sharing", "plan", body={"people": {ben: "comment"}})
     for operation in ["star_document", "unstar_document", "mark_document_opened"]:
         call(operation, "plan", token=as_ana)
     call("request_access", "plan", body={"role": "write"}, token=as_ben)
@@ -114,12 +115,15 @@ def team(call):
     call("list_links", "plan")
     call("revoke_link", "plan", link)
     call("share_folder", "Projects/2026", body={"owner": ana, "workspace": "read"})
+    call("update_folder_sharing", "Projects/2026", body={"people": {ben: "read"}})
     call("list_folders")
     call("rename_folder", "Projects/2026", body={"path": "Archive"})
     call("unshare_folder", "Archive")
 
     call("read_usage", ben)
     call("update_member", ben, body={"name": "Ben"})
+    call("change_email", ben, body={"email": "ben@example.org"})
+    call("confirm_email", ben, body={"code": "1"}, token=as_ben, status=400)
     call("end_session", ben, call("list_sessions", ben)["data"][0]["id"])
     call("remove_member", ben)
     call("sign_out", token=as_ana)

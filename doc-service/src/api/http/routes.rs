@@ -22,7 +22,7 @@ use super::documents::{
 use super::layers::policy::{self, Policy};
 use super::layers::{logging, origin};
 use super::operations::{health, help, openapi, webhooks};
-use super::team::{access, audit, inbox, links, members, session, sharing};
+use super::team::{access, audit, email, inbox, links, members, session, sharing};
 use super::{ApiState, HttpError, changes, mcp, web_app, websocket};
 use crate::replica::Replicas;
 
@@ -158,10 +158,11 @@ fn sharing_routes() -> Routes {
         (routes!(access::to_document), DEFAULT),
         (routes!(links::list, links::create), DEFAULT),
         (routes!(links::change, links::revoke), DEFAULT),
-        (routes!(sharing::share), DEFAULT),
+        (routes!(sharing::share, sharing::update), DEFAULT),
         (routes!(inbox::request_access), DEFAULT),
         (routes!(sharing::list_folders), DEFAULT),
         (routes!(sharing::share_folder, sharing::rename_folder, sharing::unshare_folder), DEFAULT),
+        (routes!(sharing::update_folder), DEFAULT),
         (routes!(sharing::release_all), DEFAULT),
     ])
 }
@@ -172,6 +173,8 @@ fn team_routes() -> Routes {
         (routes!(members::change, members::remove), DEFAULT),
         (routes!(members::invite), DEFAULT),
         (routes!(members::usage), DEFAULT),
+        (routes!(email::change), DEFAULT),
+        (routes!(email::confirm), DEFAULT),
         (routes!(session::list), DEFAULT),
         (routes!(session::end), DEFAULT),
         (routes!(session::ways, session::sign_in, session::sign_out), DEFAULT),

@@ -187,7 +187,7 @@ impl Restorer {
             if (&now.title, &now.folder) != (&meta.title, folder) {
                 let renamed = service.catalog.rename(now.clone(), meta.title.clone()).await?;
                 let moved = Meta { folder: folder.clone(), ..renamed.clone() };
-                service.catalog.set_access(&renamed, moved).await?;
+                service.catalog.set_access(&renamed, moved, revocations).await?;
             }
         } else {
             let in_trash = match &service.history {

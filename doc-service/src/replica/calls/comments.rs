@@ -27,8 +27,8 @@ use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, space_used_by};
+use crate::store::outbox::{EventType, Subject};
 use crate::store::paging::PageQuery;
-use crate::store::webhooks::{EventType, Subject};
 
 /// A document's comments, accessed by a user whose role has been checked.
 #[derive(Debug, Clone, Copy)]

@@ -39,7 +39,7 @@ use crate::room::writes::{
     mark_snapshot_pending,
 };
 use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
-use crate::store::webhooks::{EventType, Subject};
+use crate::store::outbox::{EventType, Subject};
 
 /// The `doc:{ID}:meta` field that records why a value was rejected.
 const REFUSED_FIELD: &str = "refused";

@@ -30,7 +30,7 @@ use crate::store::catalog::{CatalogError, Meta, MetaLookup};
 use crate::store::export::{ExportError, ReplicaUse, WorkbookState};
 use crate::store::history::archive::{self, TrimmedLog};
 use crate::store::memory;
-use crate::store::webhooks::{EventType, Subject};
+use crate::store::outbox::{EventType, Subject};
 
 /// Maximum attempts per save. An attempt fails on a concurrent write.
 const TRIES: usize = 6;

@@ -27,6 +27,9 @@ pub enum CatalogError {
     /// The request conflicts with other documents or folders. Contains the reason.
     #[error("{1}")]
     Conflict(ErrorCode, String),
+    /// The folder or the permissions have changed since they were read.
+    #[error("someone else has just moved this document or changed who has access: try again")]
+    AccessChanged,
     /// The owner's budget for this resource, given in MiB, would be exceeded.
     #[error("this would exceed the owner's {0} budget of {1} MiB: ask an administrator to raise it")]
     OverBudget(&'static str, u32),
@@ -59,6 +62,7 @@ impl CatalogError {
             CatalogError::Exists(_) => ErrorCode::Exists,
             CatalogError::Invalid(_) => ErrorCode::Invalid,
             CatalogError::Forbidden(code, _) | CatalogError::Conflict(code, _) => code.clone(),
+            CatalogError::AccessChanged => ErrorCode::Conflict,
             CatalogError::OverBudget(..) => ErrorCode::OverBudget,
             CatalogError::Damaged(_) => ErrorCode::Corrupt,
             CatalogError::Busy => ErrorCode::Busy,

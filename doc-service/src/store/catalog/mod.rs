@@ -16,7 +16,7 @@ pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing}
 use rustidocs_document::rich::Dialect;
 use rustidocs_document::users::Author;
 use rustidocs_files::Format;
-use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
@@ -24,10 +24,12 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId, QUARANTINED_FIELD, workspace_
 use shared::resp::Value;
 
 use crate::auth::Claims;
+use crate::auth::revocations::Revocations;
 use crate::auth::scope;
 use crate::runtime::announce;
 use crate::store::history::HistoryStore;
-use crate::store::webhooks::{EventType, Subject, Webhooks};
+use crate::store::outbox::{EventType, Subject};
+use crate::store::webhooks::Webhooks;
 
 /// Alphabet for generated ids. It excludes lookalike characters, and also vowels so that ids cannot spell
 /// words.
@@ -41,6 +43,9 @@ pub const DATA_LOSS_KEY: &str = "docs:{default}:data-loss";
 
 /// Key that exists once all documents have explicit permissions.
 const UPGRADED_KEY: &str = "docs:explicit-permissions";
+
+/// Maximum attempts to store a document's permissions. An attempt fails on any concurrent write.
+const WRITE_TRIES: usize = 16;
 
 /// The catalog of documents in a cluster. Validates each request against the limits.
 #[derive(Debug, Clone)]
@@ -202,34 +207,55 @@ impl Catalog {
     /// the title is invalid, or [`CatalogError::Cluster`] if the cluster request fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         (meta.former_paths, meta.title) = (meta.paths_after_move(), validate_title(new_title)?);
-        self.set(meta.clone(), &[("title", &meta.title), ("former_paths", &meta.former_paths)]).await
+        if !self
+            .documents
+            .set(&meta.id, &[("title", &meta.title), ("former_paths", &meta.former_paths)])
+            .await?
+        {
+            return Err(CatalogError::Unknown(meta.id));
+        }
+        self.announce_change(meta).await
     }
 
-    /// Stores the folder and the permissions in `new`, and returns the result. Fields that are the same in
-    /// `old` are not written, so that concurrent changes to them survive.
+    /// Stores the folder and the permissions in `new`, provided that they are still as in `old`. A decision
+    /// that was made after reading `old` therefore still holds when it takes effect.
     ///
     /// # Errors
     ///
-    /// Fails if the document is missing or a cluster request fails.
-    pub async fn set_access(&self, old: &Meta, mut new: Meta) -> Result<Meta, CatalogError> {
-        new.former_paths =
-            if old.folder == new.folder { old.former_paths.clone() } else { old.paths_after_move() };
-        let fields = |meta: &Meta| {
-            [
-                ("folder", meta.folder.clone()),
-                ("former_paths", meta.former_paths.clone()),
-                ("sharing", meta.sharing.to_json()),
-                ("sharing_version", meta.sharing_version.to_string()),
-                ("charged_to", meta.charged_to.clone()),
-                ("shared_folders", meta.shared_folders.join(" ")),
-                (QUARANTINED_FIELD, u8::from(meta.quarantined).to_string()),
-            ]
-        };
-        let (before, after) = (fields(old), fields(&new));
-        // A new version of the settings must be complete.
-        let is_new_version = old.sharing_version != new.sharing_version;
-        let changed = after.iter().filter(|it| !before.contains(it) || is_new_version && it.0 == "sharing");
-        self.set(new, &changed.map(|(name, value)| (*name, value.as_str())).collect::<Vec<_>>()).await
+    /// Returns [`CatalogError::AccessChanged`] if `old` is out of date. Also fails if the document is missing
+    /// or a cluster request fails.
+    pub async fn set_access(
+        &self,
+        old: &Meta,
+        new: Meta,
+        revocations: &Revocations,
+    ) -> Result<Meta, CatalogError> {
+        let key = old.id.meta_key();
+        self.client.check_settings(&key).await?;
+        for _ in 0..WRITE_TRIES {
+            let mut result = Err(CatalogError::Unknown(old.id.clone()));
+            let decide = |replies: &[Value]| {
+                let MetaLookup::Document(stored) = MetaLookup::read(&old.id, replies.first()?.clone()) else {
+                    return None;
+                };
+                let [expected, found] = [old, &stored].map(|meta| revocations.restrict(meta.clone()));
+                if expected.created != found.created || access_fields(&expected) != access_fields(&found) {
+                    result = Err(CatalogError::AccessChanged);
+                    return None;
+                }
+                let is_moved = stored.folder != new.folder;
+                let former_paths = if is_moved { stored.paths_after_move() } else { stored.former_paths };
+                let set = Command::new("HSET").key(&key).arg("former_paths").arg(&former_paths);
+                result = Ok(Meta { former_paths, ..new.clone() });
+                let fields = access_fields(&new).into_iter();
+                Some(vec![fields.fold(set, |set, (name, value)| set.arg(name).arg(value))])
+            };
+            let read = vec![Command::new("HGETALL").key(&key)];
+            if self.client.watched_transaction(&[&key], read, decide).await? != WatchOutcome::Changed {
+                return self.announce_change(result?).await;
+            }
+        }
+        Err(ClientError::Deadline("too many concurrent writes to this document".into()).into())
     }
 
     /// Stores explicit permissions and sizes for the documents that earlier versions created. Does nothing if
@@ -263,11 +289,8 @@ impl Catalog {
         Ok(self.client.call(Command::new("SET").key(UPGRADED_KEY).arg("1").idempotent()).await.map(drop)?)
     }
 
-    /// Changes metadata. This does not count as modifying the document.
-    async fn set(&self, meta: Meta, fields: &[(&str, &str)]) -> Result<Meta, CatalogError> {
-        if !fields.is_empty() && !self.documents.set(&meta.id, fields).await? {
-            return Err(CatalogError::Unknown(meta.id));
-        }
+    /// Reports a change of metadata, which does not count as modifying the document.
+    async fn announce_change(&self, meta: Meta) -> Result<Meta, CatalogError> {
         self.notify(EventType::Changed, &meta).await;
         self.documents.record_metadata_change(&meta).await?;
         self.documents.notify(&meta.id, &meta.workspace);
@@ -336,6 +359,18 @@ pub async fn delete_subdocuments(
         }
     }
     Ok(())
+}
+
+/// Returns the stored fields that determine who has access, and who pays.
+fn access_fields(meta: &Meta) -> [(&'static str, String); 6] {
+    [
+        ("folder", meta.folder.clone()),
+        ("sharing", meta.sharing.to_json()),
+        ("sharing_version", meta.sharing_version.to_string()),
+        ("charged_to", meta.charged_to.clone()),
+        ("shared_folders", meta.shared_folders.join(" ")),
+        (QUARANTINED_FIELD, u8::from(meta.quarantined).to_string()),
+    ]
 }
 
 fn new_id() -> Result<DocumentId, CatalogError> {

@@ -1,49 +1,29 @@
 //! Signs and sends a webhook's messages, using the symmetric signature scheme from Standard Webhooks 1.0.
 
-use std::convert::Infallible;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use futures_util::future::join_all;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Method, Request};
 use ring::hmac;
-use rustidocs_runtime::client::{Client, Encryption};
-use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::time::{Duration, now_ms};
+use shared::limits::WEBHOOK_REQUESTS_MAX;
 
-use super::queue::{DeliveryQueue, Message, REQUEST_DEADLINE};
 use super::{SECRET_PREFIX, Webhook};
 use crate::runtime::fetch::{Failure, fetch};
+use crate::store::outbox::{Courier, DeliveryError, Message};
 
-/// Polling interval for an empty queue.
-const POLL_EVERY: Duration = Duration::from_secs(1);
+impl Courier for Webhook {
+    const DEADLINE: Duration = Duration::from_secs(15);
+    const ATTEMPTS_MAX: usize = WEBHOOK_REQUESTS_MAX;
 
-/// Delivers messages until the future is dropped.
-pub(super) async fn run(client: Client, webhook: Webhook) -> Infallible {
-    let queue = DeliveryQueue::new(&client, &webhook.id);
-    loop {
-        let due = queue.claim_due(now_ms()).await.unwrap_or_else(|error| {
-            tracing::debug!(%error, webhook = webhook.id, "failed to read a webhook queue");
-            Vec::new()
-        });
-        if due.is_empty() {
-            sleep(POLL_EVERY).await;
-        }
-        join_all(due.into_iter().map(|message| attempt(&queue, &webhook, message))).await;
+    /// An endpoint accepts concurrent requests, so no message waits for another.
+    fn recipient(message: &Message) -> String {
+        message.id.clone()
     }
-}
 
-async fn attempt(queue: &DeliveryQueue<'_>, webhook: &Webhook, message: Message) {
-    let sent = timeout(REQUEST_DEADLINE, send(webhook, &message)).await;
-    let result = sent.unwrap_or_else(|_| Err("the request timed out".into())).map_err(|why| why.to_string());
-    let (id, webhook) = (message.id.clone(), &webhook.id);
-    if let Err(why) = &result {
-        tracing::info!(webhook, id, why, "webhook delivery failed");
-    }
-    match queue.record_attempt(message, result, now_ms()).await {
-        Ok(false) => {}
-        Ok(true) => tracing::error!(webhook, id, "giving up on a webhook delivery"),
-        Err(error) => tracing::warn!(webhook, id, %error, "a webhook message will be redelivered"),
+    async fn deliver(&self, message: &Message) -> Result<(), DeliveryError> {
+        send(self, message).await.map_err(|why| DeliveryError::Temporary(why.to_string()))
     }
 }
 

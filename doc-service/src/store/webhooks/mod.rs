@@ -1,14 +1,12 @@
 //! Webhooks: outgoing requests when a document or its comments change (`docs/building/http-api.md`).
 //!
-//! Webhooks and their pending messages are stored in the cluster, so messages survive restarts and any
-//! service can deliver them. Delivery is at least once.
+//! Webhooks are stored in the cluster, and each has its own queue in the [outbox].
 //!
 //! # Layout
 //!
-//! - `queue`: a webhook's pending messages. `delivery`: signs and sends them.
+//! - `delivery`: signs and sends a message.
 
 mod delivery;
-mod queue;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -18,9 +16,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use queue::DeliveryQueue;
-pub use queue::Subject;
-use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::Author;
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -33,6 +28,7 @@ use tokio::sync::Notify;
 use url::Url;
 use utoipa::ToSchema;
 
+use super::outbox::{self, DeliveryFailure, DeliveryQueue, EventType, Subject};
 use crate::auth::Claims;
 use crate::auth::scope::Pattern;
 use crate::runtime::announce;
@@ -129,35 +125,6 @@ pub struct WebhookStatus {
     last_failure: Option<DeliveryFailure>,
 }
 
-/// A failed attempt to deliver a message.
-#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct DeliveryFailure {
-    /// When the attempt failed.
-    time: Timestamp,
-    /// Why it failed.
-    reason: String,
-}
-
-/// A document event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-pub enum EventType {
-    /// The document was created or first saved.
-    #[serde(rename = "document.created")]
-    Created,
-    /// The content or title changed.
-    #[serde(rename = "document.changed")]
-    Changed,
-    /// The document was deleted.
-    #[serde(rename = "document.deleted")]
-    Deleted,
-    /// A comment, reply or suggestion was added.
-    #[serde(rename = "comment.created")]
-    CommentCreated,
-    /// A comment was edited or deleted, or a thread was resolved, reopened, accepted or rejected.
-    #[serde(rename = "comment.changed")]
-    CommentChanged,
-}
-
 /// Reasons why a webhook cannot be added.
 #[derive(Debug, thiserror::Error)]
 pub enum WebhookError {
@@ -235,7 +202,7 @@ impl Webhooks {
     pub async fn list(&self) -> Result<Vec<WebhookStatus>, ClientError> {
         let mut listed = Vec::new();
         for webhook in self.read().await? {
-            let (waiting, last_failure) = DeliveryQueue::new(&self.client, &webhook.id).status().await?;
+            let (waiting, last_failure) = self.queue_of(&webhook.id).status().await?;
             let webhook = Webhook { secret: String::new(), ..webhook };
             listed.push(WebhookStatus { webhook, waiting, last_failure });
         }
@@ -252,7 +219,7 @@ impl Webhooks {
             return Ok(false);
         }
         self.announce().await;
-        DeliveryQueue::new(&self.client, id).clear().await.map(|()| true)
+        self.queue_of(id).clear().await.map(|()| true)
     }
 
     /// Removes the webhooks that a member added, including through an account that they recovered.
@@ -322,7 +289,7 @@ impl Webhooks {
             for webhook in known.iter() {
                 running.entry(webhook.id.clone()).or_insert_with(|| {
                     let mut task = JoinSet::new();
-                    task.spawn(delivery::run(self.client.clone(), webhook.clone()));
+                    task.spawn(outbox::deliver(self.queue_of(&webhook.id), webhook.clone()));
                     task
                 });
             }
@@ -336,11 +303,15 @@ impl Webhooks {
         let mut writes = Vec::new();
         for webhook in known.iter().filter(|webhook| webhook.events.contains(&event)) {
             for subject in subjects.iter().filter(|subject| webhook.filter.accepts(subject)) {
-                let queue = DeliveryQueue::new(&self.client, &webhook.id);
-                writes.push(async move { queue.add(event, subject.clone(), now_ms()).await });
+                let queue = self.queue_of(&webhook.id);
+                writes.push(async move { queue.add_event(event, subject.clone(), now_ms()).await });
             }
         }
         join_all(writes).await.into_iter().collect()
+    }
+
+    fn queue_of(&self, webhook: &str) -> DeliveryQueue {
+        DeliveryQueue::new(self.client.clone(), format!("docs:{{webhooks}}:queue:{webhook}"))
     }
 
     async fn announce(&self) {

@@ -29,7 +29,8 @@ const REQUIRED_ROLES: [(&str, &str); 4] = [
     ),
     (
         "admin",
-        "create_link delete_document delete_picture list_links remove_roots revoke_link share_document update_link",
+        "create_link delete_document delete_picture list_links remove_roots revoke_link share_document \
+         update_link update_sharing",
     ),
 ];
 

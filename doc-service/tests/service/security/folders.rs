@@ -98,3 +98,12 @@ fn upgrade_makes_permissions_explicit_and_missing_ones_grant_nothing() {
     wire.call(&["HDEL", &key, "sharing"]);
     assert_eq!([ben.role(&id), root.role(&id)], [NULL, json!("admin")]);
 }
+
+#[test]
+fn viewer_cannot_become_the_owner_of_a_folder() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let rita = root.add_member("Rita", "read");
+    ana.request("PATCH /folders/Work/sharing", json!({ "workspace": "read" }));
+    assert_eq!(ana.status("PATCH /folders/Work/sharing", json!({ "owner": rita.id })), 409);
+}

@@ -1,33 +1,22 @@
 //! The inbox, access requests, and email through a real SMTP server.
 
-use rustidocs_runtime::testing::ports;
 use serde_json::{Value, json};
 
+use crate::support::mail::{invitation_in, start_fixture_with_mail};
 use crate::support::team::{TestUser, start_fixture};
 use crate::support::tokens::{seconds_from_now, token};
-use crate::support::yjs::Yjs;
 
 const NULL: Value = Value::Null;
 
 #[test]
 fn members_are_notified_in_their_inbox_and_by_email() {
-    let port = ports::free_port().to_string();
-    let (mut smtp, url) = (Yjs::run(&["mail.mjs", &port]), format!("smtp://docs:secret@127.0.0.1:{port}"));
-    smtp.call("ready", json!({}));
-    let options =
-        ["--smtp", &url, "--mail-from", "docs@team.example", "--public-url", "https://docs.example/"];
-    let (_stage, root) = start_fixture(&options);
+    let (mut smtp, _stage, root) = start_fixture_with_mail();
     let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
-    let (own, sessions) = (format!("PATCH /members/{}", ben.id), format!("/members/{}/sessions", ben.id));
+    let sessions = format!("/members/{}/sessions", ben.id);
     assert_eq!(ben.get(&sessions)["can_sign_in"], false);
-    assert_eq!(root.status(&own, json!({ "email": "root@team.example" })), 409);
-    ben.request(&own, json!({ "email": "Ben@team.example" }));
+    root.request(&format!("PUT /members/{}/email", ben.id), json!({ "email": "Ben@team.example" }));
     assert_eq!(ben.get(&sessions)["can_sign_in"], true);
-    let mut next_mail = |subject: &str| {
-        let mail = smtp.call("next", json!({}));
-        assert_eq!([&mail["to"], &mail["subject"]], ["ben@team.example", subject]);
-        mail["text"].as_str().unwrap().to_owned()
-    };
+    let mut next_mail = |subject: &str| smtp.expect("ben@team.example", subject);
     let inbox = |user: &TestUser| user.list_field("/inbox", "kind");
 
     // A request reveals nothing about the document, and a mention does not reach a member without access.
@@ -60,11 +49,9 @@ fn members_are_notified_in_their_inbox_and_by_email() {
         assert_eq!(root.status("POST /session/link", json!({ "email": email })), 204);
     }
     let text = next_mail("Sign in to RustiDocs");
-    let link = text.split_once("https://docs.example/#join=").unwrap().1.split_whitespace().next();
+    let link = invitation_in(&text);
     assert_eq!(root.request("POST /session", json!({ "invitation": link }))["member"]["name"], "Ben");
     assert_eq!(root.status("POST /session", json!({ "invitation": link })), 401);
-    let recovered = root.add_member("Cleo", "admin").sign_in_as(&ben.id);
-    assert_eq!(recovered.status(&own, json!({ "email": "cleo@team.example" })), 409);
 }
 
 #[test]

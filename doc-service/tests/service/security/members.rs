@@ -263,6 +263,8 @@ fn suspended_member_has_no_access_until_reinstated() {
     let guest = ana.create_link(&id, json!({ "role": "read" }));
     for (suspended, status) in [(true, 401), (false, 200)] {
         root.request(&format!("PATCH /members/{}", ana.id), json!({ "suspended": suspended }));
+        // Opening Share must not destroy her links.
+        assert_eq!(root.list_field(&format!("/documents/{id}/links"), "id"), [&guest.id[..]]);
         assert_eq!(
             [&ana, &guest].map(|user| user.try_request(&format!("GET /documents/{id}"), NULL).status),
             [status; 2]

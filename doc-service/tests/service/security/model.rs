@@ -235,13 +235,10 @@ fn lowered_roles_do_not_return_after_a_rollback() {
 fn replaced_email_address_does_not_return_after_a_rollback() {
     let (stage, root) = start_fixture(&[]);
     let ana = root.add_member("Ana", "write");
-    let set = |email: &str| ana.status(&format!("PATCH /members/{}", ana.id), json!({ "email": email }));
+    let set = |email: &str| root.status(&format!("PUT /members/{}/email", ana.id), json!({ "email": email }));
     assert_eq!(["Ana <ana@old.example>", "ana@old.example"].map(set), [400, 200]);
     let past = read_hash(&stage.cluster, "docs:members");
-    assert_eq!(
-        ["a@x.example", "b@x.example", "c@x.example", "d@x.example", "e@x.example"].map(set),
-        [200, 200, 200, 200, 429]
-    );
+    assert_eq!(set("ana@new.example"), 200);
     roll_back(&stage.cluster, "docs:members", &past);
     let reinstated = root.request(&format!("PATCH /members/{}", ana.id), json!({ "suspended": false }));
     assert_eq!(reinstated["email"], NULL);

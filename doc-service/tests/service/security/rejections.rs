@@ -249,7 +249,7 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         (format!("PATCH {own}"), &json!({ "suspended": false })),
         (format!("GET {other}/sessions"), &null),
         (format!("GET {other}/usage"), &null),
-        (format!("PATCH {other}"), &json!({ "email": "ben@example.org" })),
+        (format!("PUT {other}/email"), &json!({ "email": "ben@example.org" })),
         (
             format!("PATCH {own}"),
             &json!({ "budget": { "jobs": 9, "requests_per_second": 9, "memory_mib": 9, "storage_mib": 9 } }),
@@ -278,6 +278,7 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     );
     for (request, body) in [
         ("PUT /folders/a", &mine),
+        ("PATCH /folders/a/sharing", &mine),
         ("PATCH /folders/a", &json!({ "path": "b" })),
         ("DELETE /folders/a", &null),
     ] {
@@ -294,6 +295,16 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     }
     add("PUT /documents/notes/sharing", &mine, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     add("PUT /documents/notes/sharing", &json!({ "owner": "x" }), &[(&root, 400, "not found")]);
+    add(
+        "PATCH /documents/notes/sharing",
+        &mine,
+        &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)],
+    );
+    add(
+        &format!("POST {other}/email/confirmation"),
+        &json!({ "code": "1" }),
+        &[(&ben.token, 403, elsewhere), (&root, 403, elsewhere)],
+    );
     add("DELETE /session", &null, &[(&root, 409, "not a session")]);
     add(
         "POST /documents/notes/copies",

@@ -7,6 +7,7 @@ pub(crate) mod faults;
 pub(crate) mod fixture;
 pub(crate) mod http;
 pub(crate) mod lines;
+pub(crate) mod mail;
 pub(crate) mod resp;
 pub(crate) mod team;
 pub(crate) mod tokens;

@@ -32,7 +32,7 @@ export function shareFolder(path: string, self: string | undefined, onClose: () 
     stop.hidden = folder === undefined
     return folder?.sharing ?? { owner: '' }
   }
-  const people = userList({ read, path: folderPath(path) }, self, attempts)
+  const people = userList({ read, path: `${folderPath(path)}/sharing` }, self, attempts)
   const hint = h('p', { class: 'hint' }, labels.inheritHint)
   const dialog = openDialog(messages.shareTitle(path), [people, attempts.error, hint, h('div', { class: 'choices' }, stop)])
   dialog.addEventListener('close', onClose)

@@ -1,7 +1,7 @@
 // The members who have access to a document or a folder.
 
 import { request, WAIT_MS } from '../api'
-import type { AccessRole, Sharing, TeamMember } from '../generated/http'
+import type { AccessRole, Sharing, SharingChange, TeamMember } from '../generated/http'
 import { messages } from '../messages'
 import { readMembers } from '../team/members'
 import { h } from '../ui/dom'
@@ -31,7 +31,6 @@ export function userList(
   attempts: RequestRunner,
 ): HTMLElement {
   const list = h('ul', { class: 'entries permissions', 'aria-label': labels.members })
-  // Another user may have changed the sharing settings while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
     const sharing = await subject.read()
     const owner = sharing.owner || self
@@ -40,16 +39,7 @@ export function userList(
   const grant =
     (member: string | null) =>
     async (right: Permission): Promise<void> => {
-      const body = await current()
-      if (body === undefined) return
-      if (member === null) body.workspace = right === 'none' ? null : (right as AccessRole)
-      else if (right === 'none') delete body.people[member]
-      else if (right !== 'owner') body.people[member] = right
-      else {
-        body.people[body.owner] = 'admin'
-        body.owner = member
-      }
-      await request('PUT', path, { body, document, wait: WAIT_MS.work })
+      await request('PATCH', path, { body: changeOf(member, right), document, wait: WAIT_MS.work })
       await read()
     }
   const read = async (): Promise<void> => {
@@ -73,6 +63,13 @@ export function userList(
   }
   void attempts.run(read)
   return list
+}
+
+/** Describes a new permission for a member, or for everyone. Other grants stay as they are. */
+function changeOf(member: string | null, right: Permission): SharingChange {
+  if (right === 'owner') return { owner: member }
+  const role = right === 'none' ? null : right
+  return member === null ? { workspace: role } : { people: { [member]: role } }
 }
 
 /** Creates the form for giving one of these members access. */

@@ -5,7 +5,15 @@ import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request, requestAll } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { deleteEdits, hasEdits } from '../database'
-import type { Access, IssuedCredential, MemberSession, SessionList, SignInMethods, TeamMemberPage } from '../generated/http'
+import type {
+  Access,
+  EmailChangeStatus,
+  IssuedCredential,
+  MemberSession,
+  SessionList,
+  SignInMethods,
+  TeamMemberPage,
+} from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
 import { claimsOf, clearTokens, hasSession } from '../tokens'
@@ -94,10 +102,11 @@ export async function invitationFor(member: string): Promise<HTMLElement[]> {
 }
 
 /** Renders a new invitation or API token. */
-export const showCredential = ({ address, token }: IssuedCredential): HTMLElement[] =>
-  address == null
-    ? [copyField(labels.token, token ?? ''), h('p', { class: 'hint' }, labels.tokenHint)]
-    : [copyField(labels.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, labels.invitationHint)]
+export function showCredential({ address, token, mailed, member }: IssuedCredential): HTMLElement[] {
+  if (address == null) return [copyField(labels.token, token ?? ''), h('p', { class: 'hint' }, labels.tokenHint)]
+  const hint = mailed ? labels.invitationMailed(member.email ?? '') : labels.invitationHint
+  return [copyField(labels.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, hint)]
+}
 
 /** Opens the list of a member's sessions. */
 export function openSessions(member: string, name: string): void {
@@ -117,6 +126,18 @@ export function openSessions(member: string, name: string): void {
   void attempts.run(read)
 }
 
+/** Prompts for a member's new email address, and then for the code that confirms it, if one is needed. */
+export function promptForEmail(title: string, member: string, current?: string | null, done?: () => Promise<void>): void {
+  const path = `/members/${member}/email`
+  const confirm = (code: string): Promise<void> => request('POST', `${path}/confirmation`, { body: { code } }).then(done)
+  const save = async (email: string): Promise<void> => {
+    const status = await request<EmailChangeStatus>('PUT', path, { body: { email } })
+    if (status.needs_code) promptText(labels.confirmEmail, labels.codeSentTo(email), '', labels.confirm, confirm)
+    else await done?.()
+  }
+  promptText(title, labels.email, current ?? '', messages.history.save, save)
+}
+
 /** Returns the menu items for the user's own account. */
 export function accountItems({ member, name }: Access): MenuItem[] {
   if (member == null) return []
@@ -128,14 +149,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
   }
   const changeEmail = async (): Promise<void> => {
     const list = await requestAll<TeamMemberPage>('/members').catch(() => undefined)
-    const save = (email: string): Promise<void> => request('PATCH', `/members/${member}`, { body: { email } })
-    promptText(
-      labels.yourEmail,
-      labels.email,
-      list?.data.find(({ id }) => id === member)?.email ?? '',
-      messages.history.save,
-      save,
-    )
+    promptForEmail(labels.yourEmail, member, list?.data.find(({ id }) => id === member)?.email)
   }
   const lockoutWarning = async (): Promise<HTMLElement | false> => {
     const list = await requestAll<SessionList>(`/members/${member}/sessions`).catch(() => undefined)

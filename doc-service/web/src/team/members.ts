@@ -9,7 +9,7 @@ import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { entry, RequestRunner, replaceRows } from '../ui/panel'
 import { formatMinute } from '../ui/time'
-import { invitationFor, openSessions, showCredential } from './account'
+import { invitationFor, openSessions, promptForEmail, showCredential } from './account'
 
 const labels = messages.team
 
@@ -28,7 +28,9 @@ export function openMembers(self?: string): void {
     const path = `/members/${id}`
     const facts = [email, suspended ? labels.suspended : labels.states[state]].filter(Boolean).join(' · ')
     const limits = attempts.button(labels.budget.title, () => openBudget(path, name, budget, read), labels.budget.titleOf(name))
-    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, labels.roles[role]), limits)
+    const changeEmail = async (): Promise<void> => promptForEmail(labels.emailOf(name), id, email, read)
+    const address = state !== 'program' && attempts.button(labels.email, changeEmail, labels.emailOf(name))
+    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, labels.roles[role]), address, limits)
     const run = async (): Promise<void> => {
       await request('DELETE', path)
       await attempts.run(read)
@@ -49,6 +51,7 @@ export function openMembers(self?: string): void {
       state !== 'program' && attempts.button(labels.inviteAgain, invite, `${labels.inviteAgain}: ${name}`),
       state === 'active' && attempts.button(labels.sessions, () => openSessions(id, name), labels.sessionsOf(name)),
       attempts.setting(`${labels.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } }).then(read)),
+      address,
       limits,
       attempts.button(toggle, suspend, `${toggle}: ${name}`),
       attempts.button(labels.remove, confirmAction, `${labels.remove}: ${name}`),

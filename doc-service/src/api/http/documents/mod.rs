@@ -48,7 +48,7 @@ use crate::api::http::patch;
 use crate::api::http::query::Paged;
 use crate::auth::authorizer::ListScope;
 use crate::auth::claims::TokenScope;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::{CallResponse, initial_state};
 use crate::room::save::initial_content::InitialContent;
@@ -269,7 +269,7 @@ pub async fn read(Reader(request, _): Reader) -> HttpResult<Json<Meta>> {
     responses((status = 200, description = "The document was updated.", body = Meta)))]
 pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult<Json<Meta>> {
     let body = request.receive_json(body).await?;
-    let DocumentRequest { service, claims, id, role, .. } = request;
+    let DocumentRequest { service, claims, id, .. } = request;
     let mut meta = service.info(&id).await?;
     let Rename { title, folder } = patch::parse(body, &meta, &["title", "folder"], &DERIVED_FIELDS)?;
     if title.is_none() && folder.is_none() {
@@ -284,6 +284,11 @@ pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpRe
     })?;
     if let Some(folder) = folder.map(|it| normalize_folder(&it)).transpose()?.filter(|it| *it != meta.folder)
     {
+        // The move fails if the permissions have changed since `meta` was read, so the role is checked later.
+        let role = service.auth.role(&claims, &id).await?;
+        if role < AccessRole::Write {
+            return Err(AccessDenied::Role(AccessRole::Write).into());
+        }
         let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
         let known = service.auth.members.folders(meta.shared_folders.iter().collect()).await?;
         let mut keeps_access = known.0.keys().eq(&moved.shared_folders);
@@ -293,7 +298,8 @@ pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpRe
             keeps_access = folders.containing(&meta.folder) == folders.containing(&moved.folder);
         }
         if keeps_access {
-            meta = service.catalog.on_behalf_of(&claims).set_access(&meta, moved).await?;
+            let catalog = service.catalog.on_behalf_of(&claims);
+            meta = catalog.set_access(&meta, moved, &service.auth.revocations).await?;
         } else if role == AccessRole::Admin {
             meta = service.set_access(&meta, moved).await?;
             let detail = format!("{} → {}/", meta.title, meta.folder);

@@ -100,9 +100,9 @@ pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpR
         return Err(HttpError::conflict("the document has changed since the request: share it directly"));
     }
     let add = |mut sharing: Sharing| {
-        let known = sharing.people.entry(user).or_insert(role);
+        let known = sharing.people.entry(user.clone()).or_insert(role);
         *known = role.max(*known);
-        Ok(sharing)
+        sharing
     };
     share_document(&service, &claims, &id, add).await?;
     inbox.remove(&item).await?;

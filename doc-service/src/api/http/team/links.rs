@@ -1,5 +1,7 @@
 //! `/documents/{id}/links`: list, create, update and revoke a document's share links.
 
+use std::iter::successors;
+
 use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
@@ -10,7 +12,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
-use shared::limits::DOCUMENT_LINKS_MAX;
+use shared::limits::{DOCUMENT_LINKS_MAX, LINK_CHAIN_MAX};
 use utoipa::{IntoParams, ToSchema};
 
 use super::members::check_name;
@@ -117,7 +119,8 @@ pub struct CreateLinkResponse {
     address: String,
 }
 
-/// Lists the currently valid links. Their tokens are not stored, so they are not returned.
+/// Lists the valid links, and those of suspended members. Their tokens are not stored, so they are not
+/// returned.
 ///
 /// # Errors
 ///
@@ -128,9 +131,14 @@ pub struct CreateLinkResponse {
 pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<LinkList>> {
     require_links(&request.service)?;
     let DocumentRequest { service, claims, id, .. } = request;
+    let stored = service.auth.links.list(&id).await?;
     let mut links = Vec::new();
-    for link in service.auth.links.list(&id).await?.into_iter().filter(|link| !link.is_expired(now_secs())) {
+    for link in stored.iter().filter(|link| !link.is_expired(now_secs())).cloned() {
         match service.auth.link_role(&id, &link.id).await {
+            // The link will work again if its creator is reinstated, so it can still be revoked.
+            Err(AccessDenied::Token(_)) if has_suspended_creator(&service, &stored, &link).await? => {
+                links.push(link);
+            }
             // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
             // An administrator must see the links to confirm access to a quarantined document.
@@ -153,6 +161,15 @@ pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<Li
     // If in doubt, warn.
     let has_hidden = is_sheet && !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
     Ok(Json(LinkList { page: page.map(LinkResponse::from), has_hidden }))
+}
+
+/// Returns true if a link, or one of the links that it was derived from, was created by a suspended member.
+async fn has_suspended_creator(service: &Service, links: &[ShareLink], link: &ShareLink) -> HttpResult<bool> {
+    let parent = |link: &&ShareLink| links.iter().find(|parent| link.by_link.as_ref() == Some(&parent.id));
+    let creator = successors(Some(link), parent).take(LINK_CHAIN_MAX).find_map(|link| link.by_member.clone());
+    let Some(creator) = creator else { return Ok(false) };
+    let mut team = service.auth.members.team().await?;
+    Ok(team.account(&creator).is_ok_and(|account| account.member.suspended))
 }
 
 /// Creates a link. Returns 201 with the link and its URL, which contains the token.

@@ -16,11 +16,12 @@ use crate::api::http::patch::{self, PatchBody};
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
-use crate::auth::members::{MemberCredential, MemberError, Team};
+use crate::auth::members::{Account, MemberCredential, MemberError, Team};
 use crate::auth::{AccessDenied, AccessRole, Claims, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::catalog::Meta;
+use crate::store::outbox::mail::Email;
 use crate::store::paging::PageQuery;
 
 /// The member path parameter.
@@ -55,8 +56,6 @@ pub struct MemberChange {
     role: Option<AccessRole>,
     /// True to suspend the member, false to reinstate them.
     suspended: Option<bool>,
-    /// The caller's own email address. With an identity provider, it cannot be changed.
-    email: Option<String>,
     budget: Option<Budget>,
 }
 
@@ -79,6 +78,8 @@ pub struct IssuedCredential {
     /// An API client's token.
     #[serde(skip_serializing_if = "Option::is_none")]
     token: Option<String>,
+    /// True if the invitation is also being sent to the member's email address.
+    mailed: bool,
 }
 
 /// Lists the team's users and API clients, sorted by name. Only administrators see others' email addresses.
@@ -102,7 +103,8 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
     Ok(Json(query.page().select_by_key("members", members, key)?))
 }
 
-/// Invites a user, or issues a token for an API client.
+/// Invites a user, or issues a token for an API client. If the service can send email, a user who has an
+/// address receives the invitation there.
 ///
 /// # Errors
 ///
@@ -129,7 +131,7 @@ pub async fn add(
         };
         let account = team.add(name.trim(), email.as_deref(), role, state)?;
         account.added_by = claims.member().map(str::to_owned);
-        Ok(account.issue(pass))
+        Ok(issue(&service, account, pass))
     })
     .await
 }
@@ -157,14 +159,13 @@ pub async fn invite(
                 ErrorCode::Conflict,
                 "an API client can have only one token".into(),
             )),
-            _ => Ok(account.issue(pass)),
+            _ => Ok(issue(&service, account, pass)),
         }
     })
     .await
 }
 
-/// Changes a member's name, role or budget, or suspends or reinstates them. Users can change their own name
-/// and email address.
+/// Changes a member's name, role or budget, or suspends or reinstates them. Users can change their own name.
 ///
 /// # Errors
 ///
@@ -185,7 +186,7 @@ pub async fn change(
     // An administrator's retry must complete an earlier request, even if the member has already changed.
     let is_managing = claims.role == AccessRole::Admin && claims.member() != Some(&id);
     let kept: &[&str] = if is_managing { &["role", "suspended", "budget"] } else { &[] };
-    let MemberChange { name, role, suspended, email, budget } = patch::parse(body, &current, kept, &[])?;
+    let MemberChange { name, role, suspended, budget } = patch::parse(body, &current, kept, &[])?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() || suspended.is_some() {
         require_admin_not_self(&service, &claims, &id)?;
@@ -196,36 +197,14 @@ pub async fn change(
             return Err(HttpError::bad_request("each part of a budget must be at least 1"));
         }
     }
-    let email = email.map(|email| email.trim().to_ascii_lowercase());
-    if email.as_ref().is_some_and(|email| !is_email(email)) {
-        return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));
-    }
-    if email.is_some() && claims.member() == Some(&id) {
-        service.auth.throttle_email_change(&id)?;
-    }
     let change = |team: &mut Team| {
         if let Some(name) = &name {
             team.check_name(name, &id, claims.role == AccessRole::Admin)?;
         }
-        email.iter().try_for_each(|email| team.check_email(email, &id))?;
         let account = team.account(&id)?;
-        // The address can be used to sign in, so an administrator who has recovered the account must not be
-        // able to change it.
-        let session = claims.pass.as_ref().and_then(|pass| account.passes.get(pass));
-        let is_own =
-            session.is_some_and(|it| it.sponsors.is_empty()) && account.member.state == MemberState::Active;
-        if email.is_some() && (!is_own || service.oidc.is_some()) {
-            return Err(MemberError::Conflict(
-                ErrorCode::Conflict,
-                "only the member can change their address, and not with single sign-on or after an \
-                 administrator has recovered the account"
-                    .into(),
-            ));
-        }
         let old = account.member.clone();
         account.set_access(role.unwrap_or(old.role), suspended.unwrap_or(old.suspended));
         account.member.name = name.as_deref().unwrap_or(&old.name).trim().to_owned();
-        email.iter().for_each(|email| account.set_email(email));
         account.member.budget = budget.unwrap_or(old.budget);
         Ok((old, account.member.clone()))
     };
@@ -249,7 +228,6 @@ fn describe(old: &TeamMember, new: &TeamMember) -> String {
     if old.suspended != new.suspended {
         details.push(if new.suspended { "suspended" } else { "reinstated" }.to_owned());
     }
-    details.extend(new.email.clone().filter(|_| old.email != new.email));
     details.extend((old.budget != new.budget).then(|| serde_json::json!(new.budget).to_string()));
     format!("{renamed}{} ({})", new.name, details.join(", "))
 }
@@ -341,20 +319,47 @@ fn invitation(
     Ok(pass)
 }
 
+/// Adds a credential. An invitation is only mailed to a user who has not joined yet, because the address of
+/// an account that needs to be recovered may belong to an intruder.
+fn issue(
+    service: &Service,
+    account: &mut Account,
+    pass: MemberCredential,
+) -> (TeamMember, String, MemberCredential) {
+    let TeamMember { state, email, .. } = &account.member;
+    let is_mailed = service.mail.is_some() && *state == MemberState::Invited && email.is_some();
+    account.issue(MemberCredential { is_mailed, ..pass })
+}
+
+/// Returns true if the email is on its way.
+async fn mail_invitation(service: &Service, by: &Claims, member: &TeamMember, invitation: String) -> bool {
+    let (Some(mail), Some(to)) = (&service.mail, member.email.clone()) else { return false };
+    let sender = by.author().name.unwrap_or_else(|| "An administrator".into());
+    let subject = format!("{sender} invited you to RustiDocs");
+    let text = format!(
+        "{subject}. Open the link below to join, or paste it into the desktop app. It works once, and \
+         expires in {INVITATION_DAYS} days."
+    );
+    let email = Email { member: member.id.clone(), to, subject, text, invitation: Some(invitation) };
+    mail.send("invitation", email).await
+}
+
 async fn issue_credential(
     service: &Service,
     claims: &Claims,
     issue: impl Fn(&mut Team) -> Result<(TeamMember, String, MemberCredential), MemberError>,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let issued = service.auth.members.update(issue).await?;
-    let (token, (member, _, pass)) = (service.auth.sign_credential(&issued), issued);
+    let token = service.auth.sign_credential(&issued);
+    let (member, id, pass) = issued;
     let detail = format!("{} ({})", member.name, member.role);
     service.auth.audit.record(claims, AuditAction::Invited, None, detail).await;
     service.auth.wait_saved().await;
+    let mailed = pass.is_mailed && mail_invitation(service, claims, &member, id).await;
     let address = token.as_deref().filter(|_| pass.is_invitation).map(address::invitation);
     Ok((
         StatusCode::CREATED,
-        Json(IssuedCredential { member, address, token: token.filter(|_| !pass.is_invitation) }),
+        Json(IssuedCredential { member, address, token: token.filter(|_| !pass.is_invitation), mailed }),
     ))
 }
 
@@ -394,7 +399,7 @@ fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> H
     }
 }
 
-fn is_email(text: &str) -> bool {
+pub(super) fn is_email(text: &str) -> bool {
     is_valid_user(text) && text.parse::<lettre::Address>().is_ok()
 }
 

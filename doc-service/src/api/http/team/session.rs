@@ -26,9 +26,10 @@ use crate::api::http::query::Paged;
 use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult, JsonBody, PathParam, QueryParams};
 use crate::auth::members::{MemberError, Team};
 use crate::auth::sign_in::transport;
-use crate::auth::{Claims, PoolPermit, address};
+use crate::auth::{Claims, PoolPermit};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
+use crate::store::outbox::mail::Email;
 use crate::store::paging::PageQuery;
 
 /// Cookie that signals to the web app that a session exists. Contains no secret.
@@ -135,14 +136,14 @@ pub async fn send_link(
             Ok(team.account(&id)?.sign_in_link())
         };
         let (_permit, issued) = (permit, service.auth.members.update(issue).await);
-        let (mail, token) = (service.mail.as_ref()?, service.auth.sign_credential(&issued.ok()?)?);
-        let body = format!(
-            "Open this link to sign in, or paste it into the desktop app:\n\n{}\n\nIt works once, and expires \
-             within {SIGN_IN_LINK_MINUTES} minutes. If you did not request it, ignore this email.\n",
-            mail.url(&address::invitation(&token))
+        let (member, invitation, _) = issued.ok()?;
+        let text = format!(
+            "Open the link below to sign in, or paste it into the desktop app. It works once, and expires \
+             within {SIGN_IN_LINK_MINUTES} minutes. If you did not request it, ignore this email."
         );
-        mail.send("sign-in", &email, "Sign in to RustiDocs", body);
-        Some(())
+        let subject = "Sign in to RustiDocs".to_owned();
+        let email = Email { member: member.id, to: email, subject, text, invitation: Some(invitation) };
+        Some(service.mail.as_ref()?.send("sign-in", email).await)
     });
     Ok(StatusCode::NO_CONTENT)
 }

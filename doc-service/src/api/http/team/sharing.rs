@@ -1,5 +1,7 @@
 //! `/documents/{id}/sharing`, `/folders` and `/quarantine`: which members can access documents and folders.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::http::StatusCode;
 use rustidocs_document::api::Page;
@@ -20,8 +22,11 @@ use crate::auth::authorizer::ListScope;
 use crate::auth::members::Team;
 use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::service::{Event, Service};
-use crate::store::catalog::{Meta, Sharing, normalize_folder};
+use crate::store::catalog::{CatalogError, Meta, Sharing, normalize_folder};
 use crate::store::paging::PageQuery;
+
+/// Maximum attempts to change a document's sharing settings. An attempt fails if another change comes first.
+const SHARE_TRIES: usize = 32;
 
 /// The folder path parameter.
 #[derive(Debug, IntoParams)]
@@ -43,6 +48,44 @@ pub struct FolderChange {
     path: String,
 }
 
+/// Changes to sharing settings. Grants that are not mentioned stay as they are.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SharingChange {
+    /// The new owner's member id. The previous owner becomes a manager.
+    owner: Option<String>,
+    /// The role for everyone in the workspace, or `null` for no access.
+    #[serde(default, with = "serde_with::rust::double_option")]
+    #[schema(value_type = Option<AccessRole>)]
+    workspace: Option<Option<AccessRole>>,
+    /// Roles by member id. `null` removes a member's role.
+    #[serde(default)]
+    people: BTreeMap<String, Grant>,
+}
+
+/// A member's role, or `null` for none.
+#[derive(Debug, Deserialize, ToSchema)]
+pub struct Grant(Option<AccessRole>);
+
+impl SharingChange {
+    /// Applies the changes. `default_owner` becomes the owner if there is none.
+    fn apply(&self, mut sharing: Sharing, default_owner: Option<&str>) -> Sharing {
+        if let Some(owner) = self.owner.as_deref().or(default_owner.filter(|_| sharing.owner.is_empty())) {
+            let previous = sharing.owner().map(str::to_owned);
+            sharing.people.extend(previous.map(|id| (id, AccessRole::Admin)));
+            sharing.transfer_to(owner);
+        }
+        sharing.workspace = self.workspace.unwrap_or(sharing.workspace);
+        for (id, Grant(role)) in &self.people {
+            match role {
+                Some(role) => sharing.people.insert(id.clone(), *role),
+                None => sharing.people.remove(id),
+            };
+        }
+        sharing
+    }
+}
+
 /// Sets a document's owner and which members can access it. Anyone who loses access is disconnected. This
 /// also releases the document from quarantine.
 ///
@@ -54,21 +97,69 @@ pub struct FolderChange {
     params(DocumentPath), request_body = Sharing,
     responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
 pub async fn share(Manager(request, _): Manager, body: JsonBody<Sharing>) -> HttpResult<Json<Meta>> {
-    // This checks the role again, now that the body has arrived.
-    share_document(&request.service, &request.claims, &request.id, |_| Ok(body?.0)).await.map(Json)
+    let sharing = body?.0;
+    share_document(&request.service, &request.claims, &request.id, |_| sharing.clone()).await.map(Json)
 }
 
-/// Replaces a document's sharing settings with the result of `change`, if the caller can share it.
+/// Changes some of a document's grants. Unlike `PUT`, this cannot undo a change that someone else has made to
+/// another grant. An administrator becomes the owner of a document that has none. This also releases the
+/// document from quarantine.
+///
+/// # Errors
+///
+/// Fails if the caller does not have permission to share the document, or the request names a user who is not
+/// a member.
+#[utoipa::path(patch, path = "/documents/{id}/sharing", tag = "sharing", operation_id = "update_sharing",
+    params(DocumentPath), request_body = SharingChange,
+    responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
+pub async fn update(Manager(request, _): Manager, body: JsonBody<SharingChange>) -> HttpResult<Json<Meta>> {
+    let change = body?.0;
+    let default_owner = request.claims.member().filter(|_| request.claims.is_global_admin());
+    let apply = |sharing| change.apply(sharing, default_owner);
+    share_document(&request.service, &request.claims, &request.id, apply).await.map(Json)
+}
+
+/// Replaces a document's sharing settings with the result of `change`, if the caller can share it at the
+/// moment when they are stored.
 pub(super) async fn share_document(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    change: impl FnOnce(Sharing) -> Result<Sharing, HttpError>,
+    change: impl Fn(Sharing) -> Sharing,
 ) -> HttpResult<Meta> {
-    service.auth.require_role(claims, id, AccessRole::Admin).await?;
-    require_member(service, claims)?;
-    let (old, team) = (service.info(id).await?, service.auth.members.team().await?);
-    let mut sharing = change(old.sharing.clone())?;
+    for _ in 0..SHARE_TRIES {
+        // The settings are read before the role is checked, and only replaced if they are still the same.
+        let old = service.info(id).await?;
+        service.auth.require_role(claims, id, AccessRole::Admin).await?;
+        require_member(service, claims)?;
+        let team = service.auth.members.team().await?;
+        let new = match with_sharing(service, claims, &team, &old, change(old.sharing.clone())) {
+            // Settings that have just been revoked appear empty.
+            Err(_) if service.info(id).await?.sharing_version != old.sharing_version => continue,
+            checked => checked?,
+        };
+        let new = match service.set_access(&old, new).await {
+            Err(CatalogError::AccessChanged) => continue,
+            stored => stored?,
+        };
+
+        let detail = describe(&team, &new.title, &new.sharing);
+        service.auth.audit.record(claims, AuditAction::Shared, Some(id), detail).await;
+        let event = Event { claims, guest_name: None, document: Some(id), title: &new.title, text: "" };
+        notify_new_members(service, &team, event, &old.sharing, &new.sharing).await;
+        return Ok(new);
+    }
+    Err(CatalogError::AccessChanged.into())
+}
+
+/// Checks a document's new sharing settings, and returns its metadata with them.
+fn with_sharing(
+    service: &Service,
+    claims: &Claims,
+    team: &Team,
+    old: &Meta,
+    sharing: Sharing,
+) -> HttpResult<Meta> {
     if old.workspace != DEFAULT_WORKSPACE {
         return Err(HttpError::conflict(
             "only documents in the default workspace can be shared with members",
@@ -78,14 +169,8 @@ pub(super) async fn share_document(
     if has_new_owner && claims.member() != Some(&old.sharing.owner) {
         service.auth.require_global_role(claims, AccessRole::Admin)?;
     }
-    let detail = validate(&team, &old.title, &mut sharing, !has_new_owner)?;
-    let is_editor = |id| team.accounts.get(id).is_some_and(|it| it.member.role >= AccessRole::Write);
-    if has_new_owner && !is_editor(&sharing.owner) {
-        return Err(HttpError::new(
-            ErrorCode::InvalidOwner,
-            "only an editor or an administrator can own a document",
-        ));
-    }
+    let sharing = validate(team, sharing, !has_new_owner)?;
+    check_new_owner(team, &old.sharing, &sharing)?;
     // A member must not be able to spend another's budget by giving them a document.
     let charged_to = match (has_new_owner, claims.member() == Some(&old.sharing.owner)) {
         (true, _) if claims.is_global_admin() => None,
@@ -93,12 +178,7 @@ pub(super) async fn share_document(
         _ => old.budget_holder().filter(|holder| *holder != sharing.owner),
     };
     let charged_to = charged_to.unwrap_or_default().to_owned();
-    let new = Meta { sharing, charged_to, quarantined: false, ..old.clone() };
-    let new = service.set_access(&old, new).await?;
-    service.auth.audit.record(claims, AuditAction::Shared, Some(id), detail).await;
-    let event = Event { claims, guest_name: None, document: Some(id), title: &new.title, text: "" };
-    notify_new_members(service, &team, event, &old.sharing, &new.sharing).await;
-    Ok(new)
+    Ok(Meta { sharing, charged_to, quarantined: false, ..old.clone() })
 }
 
 /// Releases all documents in the default workspace from quarantine, with the permissions that they have now.
@@ -151,13 +231,46 @@ pub async fn share_folder(
 ) -> HttpResult<StatusCode> {
     require_member(&service, &claims)?;
     let path = authorize_folder(&service, &claims, path).await?;
-    let mut sharing = body?.0;
+    let sharing = body?.0;
+    change_folder_sharing(&service, &claims, &path, |_| sharing.clone()).await
+}
+
+/// Changes some of a folder's grants. If the folder is not shared yet, the caller becomes its owner.
+///
+/// # Errors
+///
+/// Fails if permission is denied, other members use the folder's name, or the request names a user who is not
+/// a member.
+#[utoipa::path(patch, path = "/folders/{path}/sharing", tag = "sharing", operation_id = "update_folder_sharing",
+    params(FolderPath), request_body = SharingChange,
+    responses((status = 204, description = "The sharing settings were updated.")))]
+pub async fn update_folder(
+    Caller(service, claims, _): Caller,
+    path: PathParam,
+    body: JsonBody<SharingChange>,
+) -> HttpResult<StatusCode> {
+    require_member(&service, &claims)?;
+    let path = authorize_folder(&service, &claims, path).await?;
+    let change = body?.0;
+    change_folder_sharing(&service, &claims, &path, |sharing| change.apply(sharing, claims.member())).await
+}
+
+async fn change_folder_sharing(
+    service: &Service,
+    claims: &Claims,
+    path: &str,
+    change: impl Fn(Sharing) -> Sharing,
+) -> HttpResult<StatusCode> {
     let team = service.auth.members.team().await?;
-    let detail = validate(&team, &format!("{path}/"), &mut sharing, false)?;
-    let old = service.share_folder(&claims, &path, &sharing).await?;
-    service.auth.audit.record(&claims, AuditAction::Shared, None, detail).await;
-    let event = Event { claims: &claims, guest_name: None, document: None, title: &path, text: "" };
-    notify_new_members(&service, &team, event, &old, &sharing).await;
+    let checked_change = |old: Sharing| {
+        let new = validate(&team, change(old.clone()), false)?;
+        check_new_owner(&team, &old, &new).map(|()| new)
+    };
+    let (old, new) = service.share_folder(claims, path, checked_change).await?;
+    let detail = describe(&team, &format!("{path}/"), &new);
+    service.auth.audit.record(claims, AuditAction::Shared, None, detail).await;
+    let event = Event { claims, guest_name: None, document: None, title: path, text: "" };
+    notify_new_members(service, &team, event, &old, &new).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -216,25 +329,44 @@ fn folder_name(path: &str) -> HttpResult<String> {
     name.ok_or_else(|| HttpError::bad_request("the folder name cannot be empty"))
 }
 
-/// Checks that all users are members, and describes the settings for the audit log.
-fn validate(team: &Team, title: &str, sharing: &mut Sharing, keeps_owner: bool) -> HttpResult<String> {
+/// Checks that all users are members, and drops the owner's redundant role.
+fn validate(team: &Team, mut sharing: Sharing, keeps_owner: bool) -> Result<Sharing, CatalogError> {
+    sharing.people.remove(&sharing.owner);
     if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
-        return Err(HttpError::bad_request(format!(
+        return Err(CatalogError::rejected(format!(
             "a document or folder can be shared with at most {DOCUMENT_PEOPLE_MAX} people"
         )));
     }
-    sharing.people.remove(&sharing.owner);
-    let name = |id: &String| match team.accounts.get(id) {
-        Some(account) => Ok(account.member.name.as_str()),
-        None => Err(HttpError::bad_request(format!("member {id:?} not found"))),
-    };
-    let owner = if keeps_owner && sharing.owner.is_empty() { "nobody" } else { name(&sharing.owner)? };
-    let mut detail = format!("{title}: {owner} (owner)");
+    let owner = Some(&sharing.owner).filter(|owner| !(keeps_owner && owner.is_empty()));
+    if let Some(id) =
+        owner.into_iter().chain(sharing.people.keys()).find(|id| !team.accounts.contains_key(*id))
+    {
+        return Err(CatalogError::rejected(format!("member {id:?} not found")));
+    }
+    Ok(sharing)
+}
+
+/// Checks that a new owner will be able to manage the document or folder.
+fn check_new_owner(team: &Team, old: &Sharing, new: &Sharing) -> Result<(), CatalogError> {
+    let is_editor = team.accounts.get(&new.owner).is_some_and(|it| it.member.role >= AccessRole::Write);
+    if is_editor || old.owner == new.owner {
+        return Ok(());
+    }
+    Err(CatalogError::Conflict(
+        ErrorCode::InvalidOwner,
+        "only an editor or an administrator can be the owner".into(),
+    ))
+}
+
+/// Describes sharing settings for the audit log.
+fn describe(team: &Team, title: &str, sharing: &Sharing) -> String {
+    let name = |id: &String| team.accounts.get(id).map_or("nobody", |account| account.member.name.as_str());
+    let mut detail = format!("{title}: {} (owner)", name(&sharing.owner));
     detail.extend(sharing.workspace.map(|role| format!(", all members ({role})")));
     for (id, role) in &sharing.people {
-        detail += &format!(", {} ({role})", name(id)?);
+        detail += &format!(", {} ({role})", name(id));
     }
-    Ok(detail)
+    detail
 }
 
 /// Notifies the members who are named in the new settings and have gained a higher role.
