@@ -97,6 +97,9 @@ impl Conflicts {
             value => tr!("Keep “{value}”", value = shorten(value)),
         };
         let labels = match kind {
+            TextConflictKind::Duplicated if versions[0].value == versions[1].value => {
+                [tr("Keep the first"), tr("Keep the second")].map(str::to_owned)
+            }
             TextConflictKind::Replaced | TextConflictKind::Duplicated => {
                 [keep(&versions[0]), keep(&versions[1])]
             }
@@ -142,6 +145,9 @@ fn describe(TextConflict { kind, versions, .. }: &TextConflict) -> String {
         TextConflictKind::Replaced => tr("{author} entered “{lost}”, and {other} entered “{current}”."),
         TextConflictKind::Deleted => tr("{author} entered “{lost}”, and {other} deleted the passage."),
         TextConflictKind::Moved => tr("{author} entered “{lost}”, and {other} moved the passage."),
+        TextConflictKind::Duplicated if versions[0].value == versions[1].value => {
+            tr("Simultaneous edits left two copies of “{lost}”.")
+        }
         TextConflictKind::Duplicated => {
             tr("Simultaneous edits left both “{lost}” and “{current}” in the table.")
         }

@@ -16,7 +16,10 @@ export const conflicts = {
   cols: (sides: Sides) => tr('{other} moved columns while someone was editing here. Check your totals.', sides),
   deleted: (sides: Sides) => tr('{author} entered “{lost}”, and {other} deleted the passage.', sides),
   moved: (sides: Sides) => tr('{author} entered “{lost}”, and {other} moved the passage.', sides),
-  duplicated: (sides: Sides) => tr('Simultaneous edits left both “{lost}” and “{current}” in the table.', sides),
+  duplicated: (sides: Sides) =>
+    sides.lost === sides.current
+      ? tr('Simultaneous edits left two copies of “{lost}”.', sides)
+      : tr('Simultaneous edits left both “{lost}” and “{current}” in the table.', sides),
   actions: (sides: Record<'author' | 'first' | 'other' | 'second', string>) =>
     tr('{author} ({first}) and {other} ({second}) worked on these cells at the same time. Check the result.', sides),
   actionNames: {
@@ -39,6 +42,7 @@ export const conflicts = {
   line: (line: number) => tr('Line {line}', { line }),
   restorePassage: tr('Restore passage'),
   moveWords: tr('Move the words too'),
+  keepCopy: [tr('Keep the first'), tr('Keep the second')],
   keepCopies: tr('Keep both'),
   delete: tr('Delete'),
   someoneElse: tr('someone else'),

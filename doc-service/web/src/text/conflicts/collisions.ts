@@ -21,7 +21,11 @@ export function findConflicts(weave: Character[], author: string): Map<string, S
     const characters = weave.slice(start, end)
     const found = new Cluster(weave, characters, start).conflict(author)
     const conflict = found && withinLimits(found)
-    if (conflict) conflicts.set(characterId({ item: (characters.find(it => it.isBase) ?? characters[0]!).id }), conflict)
+    if (conflict) {
+      // A table repair that finds the same copies chooses the same id.
+      const first = { item: (characters.find(it => it.isBase) ?? characters[0]!).id }
+      conflicts.set(characterId(conflict.kind === 'duplicated' ? conflict.places[0]!.start : first), conflict)
+    }
     start = end + 1
   }
   return conflicts
@@ -41,6 +45,11 @@ function isWordPart(weave: Character[], at: number): boolean {
 /** Like `isWordPart`, but false for a character that is a word by itself. */
 const continuesWord = (weave: Character[], at: number): boolean =>
   isWordPart(weave, at) && (weave[at]!.value ?? '') < FIRST_IDEOGRAPH
+
+const isMerged = (character: Character): boolean => !character.isBase || isUnchanged(character)
+
+/** True for a line break, and for the end of the text. */
+const isLineBreak = (character: Character | undefined): boolean => character === undefined || character.value === '\n'
 
 /** Returns the text of some characters, or `null` if any of them has been discarded. */
 const textOf = (characters: Character[]): string | null =>
@@ -67,18 +76,17 @@ class Cluster {
   conflict(author: string): StoredConflict | undefined {
     const { characters } = this
     const hasChanged = (side: Side): boolean => characters.some(it => it.isBase !== it.isIn[side])
-    if (!SIDES.every(hasChanged) || this.rearrangesTable()) return undefined
+    if (!SIDES.every(hasChanged)) return undefined
     const typists = SIDES.map(side => this.insertions(side).length > 0)
+    const doubled = typists.includes(true) ? undefined : this.doubledPassage()
+    if (doubled !== undefined || this.rearrangesTable()) return doubled
     if (!typists.includes(true)) return this.lostDeletion(MINE, THEIRS, author) ?? this.lostDeletion(THEIRS, MINE, author)
     const isCollision = this.changesSameWord() || SIDES.some(side => this.typesIntoDeletion(side))
 
     // The user who typed comes first.
     const sides: [Side, Side] = typists[MINE] ? SIDES : [THEIRS, MINE]
     const versions = sides.map(side => textOf(characters.filter(it => it.isIn[side])))
-    const merged = place(
-      characters.filter(it => !it.isBase || isUnchanged(it)),
-      versions,
-    )
+    const merged = place(characters.filter(isMerged), versions)
     if (!isCollision || merged === undefined || versions.includes(merged.text)) return undefined
 
     const typed = (side: Side): string => textOf(characters.filter(it => isInsertedBy(it, side))) ?? ''
@@ -92,6 +100,24 @@ class Cluster {
     if (index === undefined || destination === undefined) return { kind: 'deleted', places: [merged], values, authors }
     const source = { ...merged, versions: [versions[1]!, versions[1]!] }
     return { kind: 'moved', places: index < this.start ? [destination, source] : [source, destination], values, authors }
+  }
+
+  /** Returns a conflict if both users have moved a passage, which leaves two copies of it. */
+  private doubledPassage(): StoredConflict | undefined {
+    const { weave } = this
+    const passage = textOf(this.characters.filter(it => it.isBase && !it.isIn.includes(true)))?.trim() ?? ''
+    const copies = SIDES.map(side => this.pasted(passage, side)).filter(copy => copy !== undefined)
+    if (copies.length < SIDES.length) return undefined
+    copies.sort((one, other) => one[0] - other[0])
+
+    const places = copies.map(([start, end], index) => {
+      // A whole line is removed with its line break.
+      const previous = weave.slice(0, start).filter(isMerged).slice(-1)
+      const isLine = isLineBreak(previous[0]) && isLineBreak(weave.slice(end).find(isMerged))
+      const copy = [...(isLine ? previous : []), ...weave.slice(start, end)]
+      return place(copy, index === 0 ? [textOf(copy), ''] : ['', textOf(copy)])!
+    })
+    return { kind: 'duplicated', places, values: [passage, passage], authors: ['', ''] }
   }
 
   /** Returns a conflict if one user has moved a passage, and with it words that the other has deleted. */
@@ -163,7 +189,6 @@ class Cluster {
     const { weave } = this
     const other = side === MINE ? THEIRS : MINE
     const isDeleted = (at: number | undefined): boolean => at !== undefined && isDeletedBy(weave[at]!, other)
-    const isLineBreak = (character: Character | undefined): boolean => character === undefined || character.value === '\n'
     return this.insertions(side).some(({ first, previous, next }) => {
       const endsDeletedLine = (): boolean =>
         !isLineBreak(weave[first]) &&
@@ -178,15 +203,22 @@ class Cluster {
   private destination([typist, mover]: [Side, Side]): [number, StoredPlace | undefined] | undefined {
     const passage = textOf(this.characters.filter(it => isDeletedBy(it, mover)))?.trim() ?? ''
     const edited = textOf(this.characters.filter(it => it.isIn[typist] && !isUnchanged(it)))
+    const copy = this.pasted(passage, mover)
+    if (edited === null || copy === undefined) return undefined
+    return [copy[0], place(this.weave.slice(...copy), [edited.trim(), passage])]
+  }
+
+  /** Returns the range of the weave in which a user has inserted a passage, if they did so exactly once. */
+  private pasted(passage: string, mover: Side): [number, number] | undefined {
     const { length } = [...passage]
-    if (edited === null || length < MOVED_CHARS_MIN) return undefined
+    if (length < MOVED_CHARS_MIN) return undefined
 
     // Each character that the mover has inserted keeps its index, and all others become NUL.
     const pasted = this.weave.map(it => (isInsertedBy(it, mover) ? it.value : null) ?? '\0').join('')
     const offset = pasted.indexOf(passage)
     if (offset < 0 || pasted.lastIndexOf(passage) !== offset) return undefined
     const index = [...pasted.slice(0, offset)].length
-    return [index, place(this.weave.slice(index, index + length), [edited.trim(), passage])]
+    return [index, index + length]
   }
 }
 

@@ -63,7 +63,7 @@ export class TextConflicts {
     const keep = values.map(value => (value === '' ? messages.delete : messages.keep(shorten(value))))
     const labels = {
       replaced: keep,
-      duplicated: keep,
+      duplicated: values[0] === values[1] ? messages.keepCopy : keep,
       deleted: [messages.restorePassage, messages.discard],
       moved: [messages.moveWords, messages.discard],
     }[kind]

@@ -1,10 +1,11 @@
 //! Decides which of a merge's changes conflict.
 //!
 //! Changes that touch each other, or the same word, form a *cluster*. It is a conflict if its merged text is
-//! neither user's version, and either both changed one word, or one edited what the other deleted or moved.
-//! Users who only insert text never conflict.
+//! neither user's version, and either both changed one word, or one edited what the other deleted or moved,
+//! or both moved it. Users who only insert text never conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::weave::{Character, MINE, THEIRS};
 use super::{StoredConflict, StoredPlace, TEXT_CONFLICTS_MAX, TextConflictKind};
@@ -27,7 +28,13 @@ pub(super) fn find(weave: &[Character], author: &str) -> BTreeMap<String, Stored
         let end = (start..weave.len()).find(|at| !is_inside(at)).unwrap_or(weave.len());
         let cluster = Cluster { weave, characters: &weave[start..end], start };
         if let Some(conflict) = cluster.conflict(author).and_then(StoredConflict::within_limits) {
-            let first = cluster.characters.iter().find(|it| it.is_base).unwrap_or(&weave[start]).id;
+            // A table repair that finds the same copies chooses the same id.
+            let copy = conflict.places[0]
+                .start
+                .character()
+                .filter(|_| conflict.kind == TextConflictKind::Duplicated);
+            let first =
+                copy.unwrap_or(cluster.characters.iter().find(|it| it.is_base).unwrap_or(&weave[start]).id);
             conflicts.insert(format!("{}-{}", first.client, first.clock), conflict);
         }
         start = end + 1;
@@ -47,6 +54,10 @@ fn is_word_part(weave: &[Character], at: usize) -> bool {
 /// Like [`is_word_part`], but false for a character that is a word by itself.
 fn continues_word(weave: &[Character], at: usize) -> bool {
     is_word_part(weave, at) && weave[at].value.is_none_or(|value| value < FIRST_IDEOGRAPH)
+}
+
+fn is_line_break(character: &Character) -> bool {
+    character.value == Some('\n')
 }
 
 /// Returns the name of each side. Only the local user's is known.
@@ -79,10 +90,18 @@ struct Insertion {
 impl Cluster<'_> {
     fn conflict(&self, author: &str) -> Option<StoredConflict> {
         let has_changed = |side| self.characters.iter().any(|it| it.is_base != it.is_in[side]);
-        if !has_changed(MINE) || !has_changed(THEIRS) || self.rearranges_table() {
+        if !has_changed(MINE) || !has_changed(THEIRS) {
             return None;
         }
         let typists = [MINE, THEIRS].map(|side| !self.insertions(side).is_empty());
+        if typists == [false; 2]
+            && let Some(conflict) = self.doubled_passage()
+        {
+            return Some(conflict);
+        }
+        if self.rearranges_table() {
+            return None;
+        }
         if typists == [false; 2] {
             return [[MINE, THEIRS], [THEIRS, MINE]]
                 .into_iter()
@@ -124,6 +143,33 @@ impl Cluster<'_> {
         let source = StoredPlace { versions: [versions[1].clone(), versions[1].clone()], ..merged };
         let places = if index < self.start { vec![destination, source] } else { vec![source, destination] };
         Some(StoredConflict { kind: TextConflictKind::Moved, places, values, authors })
+    }
+
+    /// Returns a conflict if both users have moved a passage, which leaves two copies of it.
+    fn doubled_passage(&self) -> Option<StoredConflict> {
+        let passage = text_of(self.characters.iter().filter(|it| it.is_base && it.is_in == [false; 2]))?;
+        let passage = passage.trim();
+        let mut copies = [self.pasted(passage, MINE)?, self.pasted(passage, THEIRS)?];
+        copies.sort_by_key(|copy| copy.start);
+
+        let mut places = Vec::new();
+        for (index, copy) in copies.into_iter().enumerate() {
+            // A whole line is removed with its line break.
+            let previous = self.weave[..copy.start].iter().rfind(|it| it.is_merged());
+            let next = self.weave[copy.end..].iter().find(|it| it.is_merged());
+            let line_break = previous.filter(|it| is_line_break(it) && next.is_none_or(is_line_break));
+            let mut place = place(line_break.into_iter().chain(&self.weave[copy]), [None, None])?;
+            place.versions =
+                [0, 1].map(|kept| Some(if kept == index { place.text.clone() } else { String::new() }));
+            places.push(place);
+        }
+        let values = [passage, passage].map(str::to_owned);
+        Some(StoredConflict {
+            kind: TextConflictKind::Duplicated,
+            places,
+            values,
+            authors: Default::default(),
+        })
     }
 
     /// Returns a conflict if the second user has moved a passage with words that the first has deleted.
@@ -205,7 +251,6 @@ impl Cluster<'_> {
     fn types_into_deletion(&self, side: usize) -> bool {
         let other = 1 - side;
         let is_deleted = |at: Option<usize>| at.is_some_and(|at| self.weave[at].is_deleted_by(other));
-        let is_line_break = |character: &Character| character.value == Some('\n');
         self.insertions(side).iter().any(|insertion| {
             let before = &self.weave[self.start..insertion.first];
             let ends_deleted_line = || {
@@ -224,6 +269,13 @@ impl Cluster<'_> {
         let passage = text_of(self.characters.iter().filter(|it| it.is_deleted_by(mover)))?;
         let edited = text_of(self.characters.iter().filter(|it| it.is_in[typist] && !it.is_unchanged()))?;
         let passage = passage.trim();
+        let copy = self.pasted(passage, mover)?;
+        let versions = [edited.trim(), passage].map(|version| Some(version.to_owned()));
+        Some((copy.start, place(&self.weave[copy], versions)?))
+    }
+
+    /// Returns the indexes in the weave at which a user has inserted a passage, if they did so exactly once.
+    fn pasted(&self, passage: &str, mover: usize) -> Option<Range<usize>> {
         let length = passage.chars().count();
         if length < MOVED_CHARS_MIN {
             return None;
@@ -235,8 +287,7 @@ impl Cluster<'_> {
         let pasted = String::from_iter(pasted);
         let byte = pasted.find(passage).filter(|byte| pasted.rfind(passage) == Some(*byte))?;
         let index = pasted[..byte].chars().count();
-        let versions = [edited.trim(), passage].map(|version| Some(version.to_owned()));
-        Some((index, place(&self.weave[index..index + length], versions)?))
+        Some(index..index + length)
     }
 }
 

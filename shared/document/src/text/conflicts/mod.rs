@@ -46,7 +46,7 @@ pub enum TextConflictKind {
     Deleted,
     /// A user typed into a passage that another user moved. The first version moves the typed words too.
     Moved,
-    /// A table row or column appears twice. Each version keeps one copy.
+    /// A table row or column, or a passage that two users moved, appears twice. Each version keeps one copy.
     Duplicated,
 }
 
