@@ -133,3 +133,16 @@ fn records_in_the_same_free_row_conflict_even_if_no_value_is_lost() {
         assert_eq!(users[0].conflicts().len(), conflicts, "{anas:?}");
     }
 }
+
+#[test]
+fn record_above_the_first_conflicts_with_ranges_that_miss_it() {
+    for (cell, text) in [("E1", "=MAX(B2:B3)"), ("B4", "30")] {
+        let start = Fixture::with_rows("item\tprice\ntea\t10\njam\t20\n\ntotal\t=SUM(B2:B3)");
+        let mut users = [start.fork(20, "Ana"), start.fork(21, "Ben")];
+        users[0].run(json!({"do": "insert", "range": "A2", "axis": "rows"})).unwrap();
+        users[0].enter("B2", "5");
+        users[1].enter(cell, text);
+        synchronize(&mut users);
+        assert_eq!(users[0].conflicts().len(), 1, "{text}");
+    }
+}

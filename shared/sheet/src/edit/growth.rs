@@ -88,8 +88,13 @@ impl SheetDocument {
 
         // Undo keeps the tags, because other users' growth marks may depend on them.
         self.without_undo(|document| document.write_reanchored(edit, formulas))?;
-        if let Some(totals) = bounding_range(extended.iter().copied()).filter(|_| growth.axis == Axis::Col) {
-            self.add_step(StepKind::Overwrite, sheet, totals.bounding_union(&growth.records));
+        if let Some(totals) = bounding_range(extended.iter().copied()) {
+            let list = totals.bounding_union(&growth.records);
+            if growth.axis == Axis::Col {
+                self.add_step(StepKind::Overwrite, sheet, list);
+            } else if growth.is_at_start() {
+                self.add_step(StepKind::FirstRecord, sheet, list);
+            }
         }
         edit.extended_totals.extend(extended);
 

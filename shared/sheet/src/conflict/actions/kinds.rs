@@ -84,6 +84,8 @@ pub(crate) enum StepKind {
     Table,
     /// The first value in the free row below a list.
     NewRecord,
+    /// Extending ranges to a record above the first. It covers the list and its totals.
+    FirstRecord,
     /// Separating two records that were entered in the same row.
     Separate,
     /// Restoring the cells of an earlier step.
@@ -111,7 +113,9 @@ impl From<StepKind> for ActionKind {
             }
             StepKind::Table => ActionKind::Table,
             StepKind::Undo => ActionKind::Undo,
-            StepKind::Overwrite | StepKind::NewRecord | StepKind::Separate => ActionKind::Edit,
+            StepKind::Overwrite | StepKind::NewRecord | StepKind::FirstRecord | StepKind::Separate => {
+                ActionKind::Edit
+            }
         }
     }
 }

@@ -34,7 +34,9 @@ fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
         (Cut | Paste | RemoveRecords | Separate, _) => true,
         // A move takes along what belongs to single cells, but it changes the ends of ranges.
         (Move | MoveRecords, other) => !matches!(other, Format | Note | Clear | Overwrite | Reanchor),
-        (CutTable, Insert) | (FixedReference, Retarget) => true,
+        (CutTable, Insert) | (FixedReference, Retarget | Sort | SortPart) => true,
+        // Only the ranges that existed have grown.
+        (FirstRecord, Reference | FixedReference | Attach | DropDown) => true,
         (Sort | SortPart, Sort | SortPart) => true,
         (Merge, Merge | Sort | SortPart | Delete) => true,
         (Retarget, Detach | DropDown) => true,
@@ -51,6 +53,7 @@ fn conflict_in_same_rows(one: &Step, other: &Step) -> bool {
         // A sort moves entire rows, and then holds the neighboring columns in place.
         (SortPart | RemoveRecords, SortPart | RemoveRecords | Cut | Paste) => true,
         (Sort | SortPart, Merge) => true,
+        (RemoveDuplicates | RemoveRecords, Format | Note) => true,
         (Cut, Fill) => one.is_reverted,
         _ => false,
     }
@@ -174,13 +177,14 @@ impl SheetDocument {
         let is_filled = sheet.cell_at(at.row, at.col).is_some();
         let is_entry = write.has_value && !write.is_rewrite && is_filled;
         if range.contains((at.row, at.col)) {
+            // Another user's automatic rewrite may have replaced the step's own change to the cell.
+            let is_rewritten = write.is_rewrite && is_filled;
             return match step.kind {
                 Cut => step.is_reverted || !write.has_value || is_entry,
-                Paste => step.is_reverted || is_entry && sheet.rows.is_inserted(at.row),
+                Paste => step.is_reverted || is_rewritten || is_entry && sheet.rows.is_inserted(at.row),
                 RemoveRecords | Separate => true,
                 NewRecord => is_entry && !step.is_reverted && self.mixes_records(sheet, range),
-                // Another user's automatic rewrite has replaced this change.
-                Clear | Undo | Reanchor => write.is_rewrite && is_filled,
+                Clear | Merge | Undo | Reanchor | FirstRecord => is_rewritten,
                 Insert => is_entry && !step.is_reverted && sheet.has_blank_table_row(range, at),
                 _ => false,
             };
