@@ -1,4 +1,4 @@
-//! Members' email addresses. Whoever reads an address's mail can sign in with it, so a member confirms a new
+//! Members' email addresses. Anyone with access to the mailbox can sign in, so a member confirms a new
 //! address with a code, and an address that an administrator has set depends on that administrator.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::authorizer::now_secs;
 use super::members::Account;
 
-/// How long a confirmation code is valid.
+/// Lifetime of a confirmation code.
 pub const CODE_MINUTES: u64 = 60;
 
 /// The number of wrong codes after which a new one must be requested.

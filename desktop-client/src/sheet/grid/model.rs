@@ -151,7 +151,7 @@ pub struct Model {
     pub hovered: Option<Position>,
     /// True if the active cell has a drop-down.
     pub choosable: bool,
-    /// What a screen reader says about the active cell.
+    /// The description of the active cell for screen readers.
     pub spoken: String,
     /// The cells that were copied or cut.
     pub copied: Option<Selection>,

@@ -16,7 +16,7 @@ use crate::runtime::rate::KeyedRateLimiter;
 
 const QUEUE_KEY: &str = "docs:{mail}:queue";
 
-/// How long a request waits until its email is saved.
+/// Timeout for saving an email in the queue.
 const SAVE_DEADLINE: Duration = Duration::from_secs(4);
 
 /// Number of messages that one sender can cause for one recipient at once, and per second after that.

@@ -43,7 +43,7 @@ const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 7
 /// past it discards the pending messages.
 const KEPT_S: i64 = 2 * 365 * 24 * 3_600;
 
-/// How long a queue's last failure is shown, in seconds.
+/// Time to live of a queue's last failure, in seconds.
 const FAILURE_KEPT_S: i64 = 30 * 24 * 3_600;
 
 /// A failed attempt to deliver a message.
