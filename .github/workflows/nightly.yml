@@ -20,6 +20,7 @@ jobs:
           - test --all --partition hash:3/3
           - sim --seeds 1000
           - test --openapi
+          - test --pairs
           - test --peers
           - test --package
           - test --s3

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use crate::child::{Run, cargo_command, cores};
+use crate::child::{Run, cargo_command, command, cores};
 use crate::repository::root;
 use crate::{TaskResult, seed};
 
@@ -19,7 +19,7 @@ pub(crate) const DEEP_SEEDS: u64 = 1_000;
 /// Maximum number of seeds to try when searching for an injected bug.
 const PLANT_SEEDS: u64 = 200;
 /// Number of seeds that `cargo xtask test --system` runs twice to compare traces.
-const META_SEEDS: &str = "2";
+const META_SEEDS: u64 = 2;
 /// Default duration of the real-process test, in minutes.
 const PROCESS_MINUTES: u64 = 2;
 /// How long a replica stays down under load in the real-process test, in seconds.
@@ -27,12 +27,21 @@ const PROCESS_DOWNTIME_SECONDS: &str = "60";
 /// Number of failed seeds whose results are printed.
 const REPORTED_FAILURES_MAX: usize = 5;
 
-/// Runs the simulation for `cargo xtask test`. It uses the `count` seeds that follow the seed of the test
-/// run, and runs some of them twice.
-pub(crate) fn test(count: u64, seed: u64) -> TaskResult {
-    let from = seed.saturating_add(1).to_string();
-    sim(&["--seeds", &count.to_string(), "--from", &from].map(str::to_owned))?;
-    sim(&["meta", "--seeds", META_SEEDS, "--from", &from].map(str::to_owned))
+/// Runs the simulation for `cargo xtask test`, at the same time as `other_tests`. It uses the `count` seeds
+/// that follow the seed of the test run, and runs some of them twice.
+///
+/// The other tests often wait for servers. The simulation never reads the clock, so it can use that time.
+pub(crate) fn test_alongside(count: u64, seed: u64, other_tests: impl FnOnce() -> TaskResult) -> TaskResult {
+    let program = build()?;
+    let from = seed.saturating_add(1);
+    let run = |command: &str, count: u64| {
+        run_seeds(&program, from..from.saturating_add(count), &[command.to_owned()])
+    };
+    thread::scope(|scope| {
+        let simulation = scope.spawn(|| run("run", count).and_then(|()| run("meta", META_SEEDS)));
+        let outcome = other_tests();
+        outcome.and(simulation.join().map_err(|_| "the simulation's thread panicked".to_owned())?)
+    })
 }
 
 /// Builds the simulation and runs seeds. Accepts `[meta] [--seeds N] [--from S]` plus the `sim run`
@@ -61,15 +70,20 @@ pub(crate) fn sim(arguments: &[String]) -> TaskResult {
         Some(from) => from,
         None => seed::fixed()?.saturating_add(1),
     };
-    let program = build()?;
+    run_seeds(&build()?, from..from.saturating_add(seeds), &rest)
+}
+
+/// Runs a command of the simulator, such as `run`, for each seed, and prints the outcome.
+fn run_seeds(program: &Path, seeds: Range<u64>, arguments: &[String]) -> TaskResult {
+    let (from, count) = (seeds.start, seeds.end - seeds.start);
     let began = Instant::now();
-    let bad = run_each(&program, from..from.saturating_add(seeds), &rest, report_failure)?;
+    let bad = run_each(program, seeds, arguments, report_failure)?;
     let took = began.elapsed().as_secs_f32();
     if bad.is_empty() {
-        println!("{command}: {seeds} seeds starting at {from} passed in {took:.0} s");
+        println!("sim {}: {count} seeds starting at {from} passed in {took:.0} s", arguments.join(" "));
         return Ok(());
     }
-    Err(format!("{} of {seeds} seeds failed in {took:.0} s: {bad:?}", bad.len()))
+    Err(format!("{} of {count} seeds failed in {took:.0} s: {bad:?}", bad.len()))
 }
 
 /// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
@@ -164,8 +178,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 fn run_one(program: &Path, seed: u64, rest: &[String]) -> Result<Output, String> {
-    let mut command = Command::new(program);
-    command.args(rest).args(["--seed", &seed.to_string()]);
+    // The lowest priority keeps it from slowing down tests that run at the same time.
+    let mut command = command("nice -n 19");
+    command.arg(program).args(rest).args(["--seed", &seed.to_string()]);
     command.output().map_err(|error| format!("{}: {error}", program.display()))
 }
 

@@ -30,6 +30,9 @@ use crate::{
 /// Makes randomized tests run more cases than usual. See [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
 
+/// The number of rounds that `--pairs` plays.
+const DEEP_PAIR_ROUNDS: &str = "100000";
+
 /// Concurrent tests per CPU core. Many tests start servers and wait for them.
 const TESTS_PER_CORE: usize = 2;
 
@@ -59,6 +62,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         [flag] if flag == "--peers" => (Purpose::SystemTests, openapi::test_peers),
         [flag] if flag == "--programs" => (Purpose::SystemTests, ecosystem::test),
         [flag] if flag == "--s3" => (Purpose::SystemTests, s3::test),
+        [flag] if flag == "--pairs" => (Purpose::DefaultTests, test_pairs),
         [flag] if flag == "--doc" => (Purpose::DefaultTests, doctests),
         _ => return test_selection(&Selection::parse(arguments)?),
     };
@@ -86,16 +90,17 @@ fn test_selection(selection: &Selection) -> TaskResult {
     }
 
     let seed = if scope == Scope::All { seed::fresh()? } else { seed::fixed()? };
-    run_rust_tests(selection, seed)?;
+    let rust_tests = || run_rust_tests(selection, seed);
     if !selection.is_complete() {
-        return Ok(());
+        return rust_tests();
     }
     match scope {
-        Scope::Default | Scope::Both => web::run("test"),
-        Scope::System => sim::test(sim::SEEDS, seed),
+        Scope::Default | Scope::Both => rust_tests().and_then(|()| web::run("test")),
+        Scope::System => sim::test_alongside(sim::SEEDS, seed, rust_tests),
         Scope::All => {
+            sim::test_alongside(sim::DEEP_SEEDS, seed, rust_tests)?;
             web::run("test")?;
-            sim::test(sim::DEEP_SEEDS, seed)?;
+            test_pairs()?;
             doctests()?;
             openapi::test()?;
             openapi::test_peers()?;
@@ -163,6 +168,16 @@ fn has_no_crate_argument(arguments: &[String]) -> bool {
 /// Runs the doctests, which nextest does not support.
 fn doctests() -> TaskResult {
     build::cargo("test --doc").run()
+}
+
+/// Plays many pairs of concurrent spreadsheet actions. Without optimizations, that would take over an hour.
+fn test_pairs() -> TaskResult {
+    let mut cargo = build::cargo("test --test pairs");
+    for package in ["rustidocs-document", "rustidocs-sheet", "rustidocs-editor"] {
+        cargo.args(["--config", &format!("profile.dev.package.{package}.opt-level=2")]);
+    }
+    cargo.env("PAIRS_ROUNDS", DEEP_PAIR_ROUNDS).env(seed::VARIABLE, seed::fresh()?.to_string());
+    cargo.args(["--", "--nocapture"]).run()
 }
 
 /// Runs service tests against Valkey and a recent Redis.
