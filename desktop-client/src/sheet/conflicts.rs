@@ -109,6 +109,7 @@ fn action_name(kind: ActionKind) -> &'static str {
         ActionKind::Formula => tr("a formula"),
         ActionKind::ChartOrRule => tr("a chart or rule"),
         ActionKind::Table => tr("a table"),
+        ActionKind::Rename => tr("renaming the sheet"),
         ActionKind::Undo => tr("undo or redo"),
         ActionKind::Edit => tr("entering data"),
     }

@@ -209,6 +209,10 @@ impl SheetDocument {
     /// Describes an action for the action log. Formulas, cuts and charts add their own steps.
     fn add_steps_of(&mut self, sheet: &str, action: &SheetAction) {
         let (kind, range) = match action {
+            // Merged cells have widened this action, so it depends on them.
+            SheetAction::Clear(range) if self.expand_to_merged_cells(sheet, *range) != *range => {
+                (StepKind::Merge, *range)
+            }
             SheetAction::Toggle(selection, _) => (StepKind::Format, selection.range()),
             SheetAction::Format(range, _) => (StepKind::Format, *range),
             SheetAction::Merge(range) | SheetAction::Unmerge(range) => (StepKind::Merge, *range),
@@ -217,6 +221,7 @@ impl SheetDocument {
             SheetAction::MakeTable(range) => (StepKind::Table, *range),
             SheetAction::Note(at, ..) => (StepKind::Note, CellRange::cell(*at)),
             SheetAction::DeleteNotes(range) => (StepKind::Note, *range),
+            SheetAction::RenameSheet(_) => (StepKind::Rename, CellRange::cell(Position::default())),
             // The new rows or columns go between these two.
             SheetAction::Insert(lines) => {
                 return self.add_line_step(

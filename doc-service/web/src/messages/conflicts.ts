@@ -36,6 +36,7 @@ export const conflicts = {
     formula: tr('a formula'),
     chart_or_rule: tr('a chart or rule'),
     table: tr('a table'),
+    rename: tr('renaming the sheet'),
     undo: tr('undo or redo'),
     edit: tr('entering data'),
   },

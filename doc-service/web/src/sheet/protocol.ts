@@ -1,6 +1,6 @@
 // Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.
 
-export type ActionKind = "cut" | "sort" | "remove_records" | "move" | "insert" | "delete" | "merge" | "format" | "note" | "clear" | "formula" | "chart_or_rule" | "table" | "undo" | "edit";
+export type ActionKind = "cut" | "sort" | "remove_records" | "move" | "insert" | "delete" | "merge" | "format" | "note" | "clear" | "formula" | "chart_or_rule" | "table" | "rename" | "undo" | "edit";
 
 export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, calculation: CalcStatus, };
 

@@ -146,3 +146,101 @@ fn record_above_the_first_conflicts_with_ranges_that_miss_it() {
         assert_eq!(users[0].conflicts().len(), 1, "{text}");
     }
 }
+
+/// Returns the users after each has run commands on a list with a total, and they have synced.
+fn merge(setup: &[Value], anas: &[Value], bens: &[Value]) -> [Fixture; 2] {
+    let mut start = Fixture::with_rows("item\tshop\tprice\ntea\tnorth\t10\njam\tsouth\t20\nfig\tnorth\t30");
+    start.run_all(setup.iter().cloned());
+    let mut users = [start.fork(20, "Ana"), start.fork(21, "Ben")];
+    users[0].run_all(anas.iter().cloned());
+    users[1].run_all(bens.iter().cloned());
+    synchronize(&mut users);
+    users
+}
+
+#[track_caller]
+fn assert_clash(users: &[Fixture; 2], kind: ActionKind) {
+    let conflicts = users[0].conflicts();
+    assert!(conflicts.iter().any(|conflict| conflict.actions.contains(&kind)), "{conflicts:?}");
+}
+
+fn typing(cell: &str, text: &str) -> Value {
+    json!({"do": "type", "cell": cell, "text": text})
+}
+
+#[test]
+fn first_total_conflicts_with_a_record_above_its_range() {
+    let record = [json!({"do": "insert", "range": "A2", "axis": "rows"}), typing("C2", "5")];
+    assert_clash(&merge(&[], &[typing("C5", "=SUM(C2:C4)")], &record), ActionKind::Formula);
+}
+
+#[test]
+fn moving_the_header_of_a_table_conflicts_with_deleting_a_record() {
+    let table = [json!({"do": "make_table", "range": "A1:C4"})];
+    let step = [json!({"do": "step", "range": "A1", "axis": "rows"})];
+    let deletion = [json!({"do": "delete", "range": "A2", "axis": "rows"})];
+    assert_clash(&merge(&table, &step, &deletion), ActionKind::Move);
+}
+
+#[test]
+fn deleting_the_header_conflicts_with_a_sort() {
+    let sort = [json!({"do": "sort", "range": "A1:C4", "by": [{"column": "A"}], "header": true})];
+    let delete = |range: &str| [json!({"do": "delete", "range": range, "axis": "rows"})];
+    assert_clash(&merge(&[], &sort, &delete("A1:A2")), ActionKind::Sort);
+    assert_eq!(merge(&[], &sort, &delete("A2"))[0].conflicts(), []);
+}
+
+#[test]
+fn clearing_the_header_of_a_table_conflicts_with_a_new_formula_in_it() {
+    let table = [json!({"do": "make_table", "range": "A1:C4"})];
+    let clear = [json!({"do": "clear", "range": "A1:C1"})];
+    assert_clash(&merge(&table, &clear, &[typing("B3", "=[@price]")]), ActionKind::Table);
+}
+
+#[test]
+fn removing_duplicates_conflicts_with_a_paste_and_with_a_reference_to_a_record() {
+    let remove =
+        [json!({"do": "remove_duplicates", "range": "A1:C4", "columns": [{"index": "B"}], "header": true})];
+    let paste = [json!({"do": "paste", "range": "A2", "text": "rye\twest"})];
+    assert_clash(&merge(&[], &remove, &paste), ActionKind::RemoveRecords);
+    let neighbor = [typing("F4", "stays")];
+    assert_clash(&merge(&neighbor, &remove, &[typing("H9", "=C4")]), ActionKind::RemoveRecords);
+}
+
+#[test]
+fn undoing_a_rename_conflicts_with_another_rename() {
+    let mut users = merge(&[], &[json!({"do": "rename_sheet", "name": "Draft"})], &[]);
+    users[0].run_all([json!({"do": "undo"})]);
+    users[1].run_all([json!({"do": "rename_sheet", "name": "Final"})]);
+    synchronize(&mut users);
+    assert_clash(&users, ActionKind::Rename);
+}
+
+#[test]
+fn rule_conflicts_with_another_definition_of_the_name_that_it_uses() {
+    let define = |formula: &str| json!({"do": "define_name", "name": "Limit", "formula": formula});
+    let rule = json!({
+        "do": "add_rule", "range": "C2:C4", "test": "formula", "operands": ["=C2>limit"], "style": {"bold": true},
+    });
+    assert_clash(&merge(&[], &[define("=15"), rule.clone()], &[define("=25")]), ActionKind::ChartOrRule);
+    assert_eq!(merge(&[], &[define("=15"), rule], &[typing("C2", "11")])[0].conflicts(), []);
+}
+
+#[test]
+fn cuts_onto_each_others_source_keep_both_values() {
+    let mut users = merge(&[], &[], &[]);
+    users[0].cut_and_paste("B4:C4", json!({"range": "C3"}));
+    users[1].cut_and_paste("C3", json!({"range": "C4"}));
+    synchronize(&mut users);
+    assert_eq!(users[0].inputs("C3:D4"), "north|30|20|");
+    assert_clash(&users, ActionKind::Cut);
+}
+
+#[test]
+fn new_table_gives_its_formulas_to_a_record_that_another_user_has_added() {
+    let formulas = [2, 3, 4].map(|row| typing(&format!("D{row}"), &format!("=C{row}*2")));
+    let start = [&[typing("D1", "double")][..], &formulas].concat();
+    let table = [json!({"do": "make_table", "range": "A1:D4"})];
+    let record = [json!({"do": "paste", "range": "A5", "text": "rye\twest\t40"})];
+    assert_eq!(merge(&start, &table, &record)[0].inputs("C5:D5"), "40|=C5*2");
+}

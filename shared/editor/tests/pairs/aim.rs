@@ -141,6 +141,8 @@ impl<'a> Aim<'a> {
         if let Some(list) = self.lists.iter().find(is_covered)
             && let Some(records) = self.trail.list(*list).map(List::records)
             && records.overlaps(range)
+            // A column that was cut and pasted onto the end of its list does not cover the records above it.
+            && !area.places().all(|place| self.trail.was_cut(place))
         {
             range.first.row = range.first.row.min(records.first.row);
             range.last.row = range.last.row.max(records.last.row);

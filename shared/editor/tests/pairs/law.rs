@@ -5,7 +5,8 @@
 //!    excuse, because in a serial order the second user would have seen what they overwrote.
 //! 3. The workbook equals the result of a serial order, or a conflict is stored.
 //! 4. A conflict is only stored if the actions touched the same data, and it concerns that data. A conflict
-//!    between whole actions may be a false alarm, but their share is limited.
+//!    between whole actions, or about a formula that the editor wrote by itself, may be a false alarm. Their
+//!    share is limited.
 
 use std::collections::BTreeMap;
 
@@ -82,8 +83,9 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
         // A table copies its formulas into a new row, where another user may have typed.
         let offers_entry = own_values.iter().any(|own| {
             conflict["lost"]["value"].as_str().is_some_and(|value| {
-                own.contains_key(value) && !is_serial
-                    || value.starts_with('=') && conflict["can_keep_both"] == true
+                let is_formula = value.starts_with('=');
+                (own.contains_key(value) || is_formula && conflict["lost"]["author"] != "") && !is_serial
+                    || is_formula && conflict["can_keep_both"] == true
             })
         });
         // A move can change a range that neither action touches.
@@ -93,12 +95,18 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
             && !offers_entry
             && (!round.collides() || !concerns_target(round, workbook, conflict))
     };
-    let is_false_alarm = is_serial && has_conflict && conflicts.iter().all(is_about_actions);
+    // Tables fill in formulas, and an undo restores those that had been rewritten.
+    let is_tolerated = |conflict: &Value| {
+        let is_formula = |side: &str| conflict[side]["value"].as_str().is_some_and(|it| it.starts_with('='));
+        let offers_formula = is_formula("lost") || is_formula("current") && conflict["can_keep_both"] == true;
+        is_about_actions(conflict) || offers_formula && is_needless(conflict)
+    };
+    let is_false_alarm = is_serial && has_conflict && conflicts.iter().all(is_tolerated);
     let violation = if !lost.is_empty() {
         Some(Violation::ValueLost)
     } else if !is_serial && conflicts.iter().all(is_needless) {
         Some(Violation::NoSerialOrder)
-    } else if conflicts.iter().any(is_needless) {
+    } else if conflicts.iter().any(|conflict| is_needless(conflict) && !is_tolerated(conflict)) {
         Some(Violation::NeedlessConflict)
     } else {
         None
@@ -209,8 +217,10 @@ fn compare_with_order(round: &Round, first: User, merged: &View) -> Option<Vec<M
 
     let is_match = |deletion: Value| {
         let mut replica = run_first(round, first).1;
-        replica.run(first.other(), &[deletion]).is_ok()
-            && merged.differences(&View::new(replica.workbook(), &round.stage.workbook)).is_empty()
+        let is_deleted = replica.run(first.other(), &[deletion]).is_ok();
+        // The undo also removes the names that were copied with the sheet. A deletion leaves them broken.
+        let expected = View::new(replica.workbook(), &round.stage.workbook).without_broken_names();
+        is_deleted && merged.clone().without_broken_names().differences(&expected).is_empty()
     };
     (!sheet_deletions(round, first.other()).into_iter().any(is_match)).then_some(mismatches)
 }

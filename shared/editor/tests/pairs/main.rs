@@ -8,7 +8,8 @@
 //! |---|---|
 //! | `PAIRS_SEED=123` | plays only the round with this seed |
 //! | `PAIRS_ONLY=cut,sort` | plays only this pair of actions, or with one name, all pairs that include it |
-//! | `PAIRS_ROUNDS=5000` | sets the number of rounds |
+//! | `PAIRS_START=table` | starts only in the workbooks with this word in their names |
+//! | `PAIRS_ROUNDS=5000` | sets the number of rounds; `cargo xtask test --pairs` plays 100,000 |
 //!
 //! # Layout
 //!
@@ -36,7 +37,7 @@ mod view;
 use std::num::NonZero;
 use std::{env, thread};
 
-use rustidocs_runtime::testing::{cases, test_seed};
+use rustidocs_runtime::testing::test_seed;
 
 use crate::report::{Outcome, Report};
 use crate::round::{CYCLE_ROUNDS, PAIR_COUNT, Pair};
@@ -66,7 +67,7 @@ fn seeds() -> Vec<u64> {
     if let Some(seed) = number_from_env("PAIRS_SEED") {
         return vec![seed];
     }
-    let rounds = number_from_env("PAIRS_ROUNDS").unwrap_or(cases(PAIR_COUNT, 100_000));
+    let rounds = number_from_env("PAIRS_ROUNDS").unwrap_or(PAIR_COUNT);
     let only = env::var("PAIRS_ONLY").ok();
     let is_selected = |pair: Pair| only.as_deref().is_none_or(|names| pair.matches(names));
     assert!((0..PAIR_COUNT).map(Pair::of_seed).any(is_selected), "PAIRS_ONLY matches no pair");
@@ -84,7 +85,7 @@ fn number_from_env(name: &str) -> Option<u64> {
 fn play_all(seeds: &[u64]) -> Vec<Outcome> {
     let cores = thread::available_parallelism().map_or(1, NonZero::get);
     let play = |seeds: &[u64]| -> Vec<Outcome> {
-        let starts = starts::all();
+        let starts = starts::selected();
         seeds.iter().map(|seed| Outcome::of_round(&starts, *seed)).collect()
     };
     thread::scope(|scope| {

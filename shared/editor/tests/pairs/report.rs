@@ -1,4 +1,4 @@
-//! Counts the rounds of each pair of actions, and prints the coverage and one example per failing pair.
+//! Counts the rounds of each pair of actions, and prints the coverage and examples of the failures.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -11,6 +11,9 @@ use crate::starts::Start;
 
 /// How many pairs each ranking shows.
 const RANKED_PAIRS: usize = 12;
+
+/// How many failed rounds are shown for each pair.
+const EXAMPLES_MAX: usize = 3;
 
 /// The result of one round.
 pub(crate) struct Outcome {
@@ -35,8 +38,8 @@ struct Tally {
     excused: usize,
     false_alarms: usize,
     failures: BTreeMap<Violation, usize>,
-    /// The shortest example of the most severe violation.
-    example: Option<(Violation, String)>,
+    /// The shortest examples of the most severe violations.
+    examples: Vec<(Violation, String)>,
 }
 
 impl Outcome {
@@ -81,11 +84,9 @@ impl Report {
             return;
         };
         *tally.failures.entry(violation).or_default() += 1;
-        let is_better =
-            |(shown, text): &(Violation, String)| (violation, example.len()) < (*shown, text.len());
-        if tally.example.as_ref().is_none_or(is_better) {
-            tally.example = Some((violation, example));
-        }
+        tally.examples.push((violation, example));
+        tally.examples.sort_by_key(|(violation, example)| (*violation, example.len()));
+        tally.examples.truncate(EXAMPLES_MAX);
     }
 
     pub(crate) fn failure_count(&self) -> usize {
@@ -109,8 +110,10 @@ impl Report {
         print_table("All pairs", &pairs);
 
         for (name, tally) in &pairs {
-            if let Some((violation, example)) = &tally.example {
+            if !tally.examples.is_empty() {
                 println!("\n{name}: {:?} in {} rounds", tally.failures, tally.rounds);
+            }
+            for (violation, example) in &tally.examples {
                 println!("  {violation:?} with {example}");
             }
         }

@@ -17,6 +17,12 @@ pub(crate) struct Start {
     pub(crate) stage: Rc<Stage>,
 }
 
+/// Returns the workbooks whose names contain `PAIRS_START`.
+pub(crate) fn selected() -> Vec<Start> {
+    let part = std::env::var("PAIRS_START").unwrap_or_default();
+    all().into_iter().filter(|start| start.name.contains(&part)).collect()
+}
+
 pub(crate) fn all() -> Vec<Start> {
     vec![
         Start::new("plain list", &["A1"], &[orders()]),

@@ -52,6 +52,13 @@ impl View {
         self.facts.entry(subject).or_default().insert(fact);
     }
 
+    pub(crate) fn without_broken_names(mut self) -> View {
+        self.facts.retain(|subject, facts| {
+            !subject.starts_with("name ") || !facts.iter().all(|fact| fact.contains("#REF!"))
+        });
+        self
+    }
+
     /// Describes each subject in which this view differs from the expected one.
     pub(crate) fn differences(&self, expected: &View) -> Vec<String> {
         let subjects: BTreeSet<_> = self.facts.keys().chain(expected.facts.keys()).collect();

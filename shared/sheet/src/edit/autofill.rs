@@ -78,6 +78,7 @@ impl SheetDocument {
         let mut edit = self.begin();
         // Write the content first, because it is the only part that can be rejected.
         self.write_entries(&mut edit, sheet, contents)?;
+        self.add_copy_steps(sheet, &looks);
         self.replace_cell_styles(&mut edit, sheet, looks)?;
         self.add_format_steps(&edit);
         Ok(edit)

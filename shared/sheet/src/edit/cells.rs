@@ -166,6 +166,7 @@ impl SheetDocument {
         }
         let mut edit = self.begin();
         if rows.count > 0 {
+            self.add_line_step(StepKind::Insert, sheet, Axis::Row, (rows.at.saturating_sub(1), rows.at));
             self.insert_rows(&mut edit, sheet, rows.at, rows.count)?;
         }
         let ranges = model

@@ -324,6 +324,7 @@ impl SheetDocument {
         let mut edit = self.begin();
         // Write the content first, because it is the only part that can be rejected.
         self.write_entries(&mut edit, sheet, typed)?;
+        self.add_copy_steps(sheet, &styles);
         self.replace_cell_styles(&mut edit, sheet, styles)?;
         self.write_merges(&mut edit, sheet, &merges)?;
         self.add_format_steps(&edit);

@@ -203,6 +203,7 @@ impl SheetDocument {
         let end =
             Position { row: to.row + cut.rows.len().max(1) - 1, col: to.col + cut.cols.len().max(1) - 1 };
         let destination = CellRange::between(to, end);
+        let overwrites = destination.positions().any(|at| into.cell_at(at.row, at.col).is_some());
         if let Some(source) = cut.range(from) {
             let is_in_table = from.tables().iter().any(|table| table.range.overlaps(&source));
             self.add_step(StepKind::Cut, &cut.sheet, source);
@@ -213,6 +214,9 @@ impl SheetDocument {
             }
         }
         self.add_step(StepKind::Paste, sheet, destination);
+        if overwrites {
+            self.add_step(StepKind::Overwrite, sheet, destination);
+        }
         self.undo_stacks.lock().record_move();
         self.unmerge_matching(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
         self.write_cells(&mut edit, sheet, arrivals)?;

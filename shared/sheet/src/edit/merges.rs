@@ -7,6 +7,7 @@ use shared::limits::MERGED_CELLS_MAX;
 use super::cells::shared_key;
 use super::cut_paste::CutRange;
 use super::{CellRange, EditError, Position};
+use crate::conflict::StepKind;
 use crate::{CellKey, Merges, SHEETS, Sheet, SheetDocument, SheetEdit, key};
 
 impl SheetDocument {
@@ -48,6 +49,9 @@ impl SheetDocument {
         if ranges.is_empty() {
             return Ok(());
         }
+        if let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) {
+            self.add_step(StepKind::Merge, sheet, all);
+        }
         let new = Merges::new(ranges.iter().copied());
         self.unmerge_matching(edit, sheet, |old| new.overlapping(old).next().is_some())?;
         let here = self.sheet(sheet)?;
@@ -88,7 +92,12 @@ impl SheetDocument {
         if hiding.is_empty() {
             return Ok(());
         }
-        self.unmerge_matching(edit, sheet, |merged| hiding.contains(&merged.top_left()))
+        let is_hiding = |merged: CellRange| hiding.contains(&merged.top_left());
+        for merged in Vec::from_iter(merged.iter().filter(|merged| is_hiding(*merged))) {
+            // Until now, formatting one of these cells has formatted them all.
+            self.add_step(StepKind::Format, sheet, merged);
+        }
+        self.unmerge_matching(edit, sheet, is_hiding)
     }
 
     pub(super) fn unmerge_matching(

@@ -2,7 +2,7 @@
 
 use shared::limits::SHEET_NAMES_MAX;
 
-use super::{CellRange, EditError};
+use super::{CellRange, EditError, Position};
 use crate::conflict::StepKind;
 use crate::data::names::is_valid_name;
 use crate::formula::stored::qualify_with_sheet;
@@ -82,6 +82,7 @@ impl SheetDocument {
         name: &str,
     ) -> Result<(), EditError> {
         let Some(formula) = self.workbook.names.get(name).cloned() else { return Ok(()) };
+        self.add_name_step(StepKind::DefineName, name, sheet, CellRange::cell(Position::default()));
         self.log_operation(edit, sheet, Operation::DefineName { name: name.to_owned(), formula })
     }
 }

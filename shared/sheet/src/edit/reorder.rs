@@ -26,6 +26,9 @@ use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::LogEntry;
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, formula};
 
+/// The maximum number of rewritten formulas per sheet, and of names, whose new ranges are logged.
+const REWRITES_LOGGED_MAX: usize = 100;
+
 /// The text that each formula should have after rows or columns are reordered.
 type PlannedFormulas = Vec<(SheetId, CellKey, String)>;
 
@@ -125,9 +128,9 @@ impl SheetDocument {
         let (frozen, mut edit, mut undo) = (lines.frozen_count(), self.begin(), None);
         let kind = if rotation.is_some() && !moves_header { StepKind::MoveRecords } else { StepKind::Move };
         self.add_line_step(kind, sheet, axis, (affected.start.saturating_sub(1), affected.end));
-        if to == 0 {
-            // No row or column stays in front of these, so they leave the range above.
-            self.add_line_step(kind, sheet, axis, (at, at + count - 1));
+        if affected.start == 0 {
+            // No row or column stays in front, so whichever block comes first afterward leaves that range.
+            self.add_line_step(kind, sheet, axis, (if to == 0 { at } else { count }, affected.end - 1));
         }
         if let Some(writes) = rotation {
             self.mark_moving(&mut edit, sheet, true)?;
@@ -277,7 +280,12 @@ impl SheetDocument {
                     is_relative.then(|| home.with_relative_anchors(&cell, *key)).flatten().unwrap_or(cell);
                 (home.cell(*key) != Some(&cell)).then(|| (shared_key(home, *key), Some(cell)))
             });
-            let put = put.collect();
+            let put: Vec<_> = put.collect();
+            for (_, cell) in put.iter().take(REWRITES_LOGGED_MAX) {
+                if let Some(Cell::Formula(stored)) = cell {
+                    self.add_reference_steps(StepKind::Reference, stored, &id);
+                }
+            }
             self.rewrite_formulas(edit, &id, put)?;
         }
         Ok(())
@@ -295,7 +303,11 @@ impl SheetDocument {
             let stored = formula::to_stored(&text, &self.workbook, "").ok()?;
             Some((name, self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
         });
-        self.write_names(edit, names.collect())
+        let names: Vec<_> = names.collect();
+        for (_, stored) in names.iter().take(REWRITES_LOGGED_MAX) {
+            self.add_reference_steps(StepKind::Reference, stored, "");
+        }
+        self.write_names(edit, names)
     }
 }
 

@@ -4,6 +4,7 @@ use shared::limits::{RULE_BYTES_MAX, RULE_FORMULAS_MAX, SHEET_RULES_MAX};
 
 use super::{CellRange, EditError};
 use crate::conflict::StepKind;
+use crate::formula::scan::is_word_char;
 use crate::style::rules::{KEY, Operand, Rule, RuleEntry, StoredRule, with_offsets};
 use crate::{SHEETS, SheetDocument, SheetEdit, formula, key};
 
@@ -32,6 +33,12 @@ impl SheetDocument {
         let filled = || here.cells.keys();
         if rule.test.compares_cells() && !here.duplicate_check_ranges(Some(range), filled).contains(&range) {
             return Err(EditError::TooLarge);
+        }
+        let words = rule.formula().unwrap_or_default().split(|character| !is_word_char(character));
+        for name in words {
+            if self.workbook.canonical_name(name).is_some() {
+                self.add_name_step(StepKind::UseName, name, sheet, range);
+            }
         }
         self.edit_map(&[SHEETS, sheet, key::STYLES], [(format!("{KEY}{}", self.unique_id(0)), Some(json))])
     }

@@ -190,6 +190,7 @@ impl SheetDocument {
         }
         let tag = self.prepare_growth(edit, name)?;
         let added = CellRange { first_row: before.last_row + 1, ..table.range };
+        self.add_step(StepKind::NewRecord, sheet, CellRange { last_row: added.first_row, ..added });
         self.untag_ranges_in_new_rows(edit, sheet, added)?;
         self.write_growth_mark(edit, sheet, Axis::Row, &tag, table.range.last_row, true)?;
         self.fill_new_rows(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())

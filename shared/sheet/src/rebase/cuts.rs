@@ -66,7 +66,10 @@ pub(super) fn follow(
             matches!(&write.cell, Cell::Formula(stored) if references(stored).any(|it| it.is_tagged()))
                 && !last.has_its_shape()
         };
-        let destination = destination.filter(|(_, last)| !is_total_of_new_rows(last)).map(|(to, _)| to);
+        // Two cuts that followed each other could overwrite each other's values.
+        let is_pasted = cuts.values().any(|cut| cut.to == place.0 && cut.filled.contains(&*place.1));
+        let destination =
+            destination.filter(|(_, last)| !is_pasted && !is_total_of_new_rows(last)).map(|(to, _)| to);
 
         let cell = follow_references(workbook, &place, &write.cell, &missed, destination.is_some());
         if let Some(to) = destination {

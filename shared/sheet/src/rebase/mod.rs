@@ -67,7 +67,7 @@ fn adjust(txn: &impl ReadTxn, workbook: &mut Workbook, log: &OperationLog, misse
     names::separate(workbook, log, &mut late, &mut adjustments);
     cuts::follow(txn, workbook, log, &mut late, &mut adjustments);
     tables::include_new_rows(workbook, log, &late, &mut adjustments);
-    tables::fill_new_rows(workbook, &late, &mut adjustments);
+    tables::fill_new_rows(workbook, log, &late, &mut adjustments);
     let operations =
         missed.operations().into_iter().filter_map(|id| Some((id, log.entry(id)?.sheet.clone())));
     adjustments.set_operations(log, operations.collect());

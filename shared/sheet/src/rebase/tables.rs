@@ -2,13 +2,14 @@
 //! them the column formulas that another user has entered.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use super::Adjustments;
 use super::late::{LateWrites, new_record_author};
-use super::log::{Operation, OperationLog};
+use super::log::{Entry, Operation, OperationLog};
 use crate::edit::{MODEL_ROWS, shared_key};
-use crate::{Cell, CellRange, SheetTable, Workbook, formula};
+use crate::{Cell, CellRange, SheetId, SheetTable, Workbook, formula};
 
 /// Extends each new table over the late rows directly below it.
 pub(super) fn include_new_rows(
@@ -18,9 +19,7 @@ pub(super) fn include_new_rows(
     adjustments: &mut Adjustments,
 ) {
     for entry in late.missed_by_cells() {
-        let Operation::DefineName { name, .. } = &entry.operation else { continue };
-        let replacement = adjustments.replacement_names.get(&entry.id).map(String::as_str);
-        let name = replacement.or(log.replacement_name(entry.id)).unwrap_or(name);
+        let Some(name) = defined_name(log, entry, adjustments) else { continue };
         let Some((sheet, table)) = workbook.table(name).filter(|(_, table)| !table.has_totals) else {
             continue;
         };
@@ -40,14 +39,17 @@ pub(super) fn include_new_rows(
     }
 }
 
-/// Copies each new column formula into the late rows of its table.
-pub(super) fn fill_new_rows(workbook: &mut Workbook, late: &LateWrites<'_>, adjustments: &mut Adjustments) {
+/// Copies each new column formula, and the formulas of each new table, into the table's late rows.
+pub(super) fn fill_new_rows(
+    workbook: &mut Workbook,
+    log: &OperationLog,
+    late: &LateWrites<'_>,
+    adjustments: &mut Adjustments,
+) {
     for entry in late.missed_by_cells() {
-        let Operation::FillColumn { cell, replaces_formula } = &entry.operation else { continue };
-        let Some(sheet) = workbook.sheet(&entry.sheet) else { continue };
-        let Some(at) = sheet.locate_stored(cell) else { continue };
-        let mut tables = sheet.tables().iter().filter_map(SheetTable::data_range);
-        let Some(data) = tables.find(|data| data.contains((at.row, at.col))) else { continue };
+        let Some(target) = columns_to_fill(workbook, log, entry, adjustments) else { continue };
+        let Some(sheet) = workbook.sheet(&target.sheet) else { continue };
+        let data = target.data;
 
         let cells = late.cells_that_missed(entry, sheet);
         let late_rows = cells.keys().filter(|at| data.contains((at.row, at.col))).map(|at| at.row);
@@ -59,21 +61,68 @@ pub(super) fn fill_new_rows(workbook: &mut Workbook, late: &LateWrites<'_>, adju
             .collect();
         let old_rows = (data.first_row..=data.last_row).rev().filter(|row| !new_rows.contains_key(row));
         let models: Vec<usize> = old_rows.take(MODEL_ROWS).collect();
-        let Some((model_row, model)) = workbook.column_formula(sheet, at.col, &models) else { continue };
 
-        let copy = |row: usize| {
-            let key = sheet.key_at(row, at.col)?;
-            let is_replaced = |cell: &Cell| *replaces_formula && matches!(cell, Cell::Formula(_));
-            if !sheet.cell(key).is_none_or(is_replaced) {
-                return None;
-            }
-            let text = formula::shift(&model, row as isize - model_row as isize, 0).ok()?;
-            let cell = workbook.formula_cell(sheet, key, &text).ok()?;
-            Some((shared_key(sheet, key), sheet.with_relative_anchors(&cell, key).unwrap_or(cell)))
-        };
-        let copies = Vec::from_iter(new_rows.iter().filter_map(|(row, author)| Some((copy(*row)?, author))));
+        let mut copies = Vec::new();
+        for col in target.cols {
+            let Some((model_row, model)) = workbook.column_formula(sheet, col, &models) else { continue };
+            let copy = |row: usize| {
+                let key = sheet.key_at(row, col)?;
+                let is_replaced = |cell: &Cell| target.replaces_formulas && matches!(cell, Cell::Formula(_));
+                if !sheet.cell(key).is_none_or(is_replaced) {
+                    return None;
+                }
+                let text = formula::shift(&model, row as isize - model_row as isize, 0).ok()?;
+                let cell = workbook.formula_cell(sheet, key, &text).ok()?;
+                Some((shared_key(sheet, key), sheet.with_relative_anchors(&cell, key).unwrap_or(cell)))
+            };
+            copies.extend(new_rows.iter().filter_map(|(row, author)| Some((copy(*row)?, author))));
+        }
         for ((key, cell), author) in copies {
-            adjustments.set_cell(workbook, (entry.sheet.clone(), key), Some(cell), author);
+            adjustments.set_cell(workbook, (target.sheet.clone(), key), Some(cell), author);
         }
     }
+}
+
+/// The columns of a table whose formulas the late rows lack.
+struct ColumnsToFill {
+    sheet: SheetId,
+    /// All records of the table.
+    data: CellRange,
+    cols: RangeInclusive<usize>,
+    /// True if the late rows have copied an earlier formula.
+    replaces_formulas: bool,
+}
+
+fn columns_to_fill(
+    workbook: &Workbook,
+    log: &OperationLog,
+    entry: &Entry,
+    adjustments: &Adjustments,
+) -> Option<ColumnsToFill> {
+    if let Operation::FillColumn { cell, replaces_formula } = &entry.operation {
+        let sheet = workbook.sheet(&entry.sheet)?;
+        let at = sheet.locate_stored(cell)?;
+        let mut tables = sheet.tables().iter().filter_map(SheetTable::data_range);
+        return Some(ColumnsToFill {
+            sheet: entry.sheet.clone(),
+            data: tables.find(|data| data.contains((at.row, at.col)))?,
+            cols: at.col..=at.col,
+            replaces_formulas: *replaces_formula,
+        });
+    }
+    let (sheet, table) = workbook.table(defined_name(log, entry, adjustments)?)?;
+    let data = table.data_range()?;
+    let cols = data.first_col..=data.last_col;
+    Some(ColumnsToFill { sheet: sheet.id().clone(), data, cols, replaces_formulas: false })
+}
+
+/// Returns the name that an operation has defined, or its replacement if another user chose it too.
+fn defined_name<'a>(
+    log: &'a OperationLog,
+    entry: &'a Entry,
+    adjustments: &'a Adjustments,
+) -> Option<&'a str> {
+    let Operation::DefineName { name, .. } = &entry.operation else { return None };
+    let replacement = adjustments.replacement_names.get(&entry.id).map(String::as_str);
+    Some(replacement.or(log.replacement_name(entry.id)).unwrap_or(name))
 }

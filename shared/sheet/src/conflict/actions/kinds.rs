@@ -32,8 +32,10 @@ pub enum ActionKind {
     Formula,
     /// Changed their charts, conditional formats or drop-down lists.
     ChartOrRule,
-    /// Made them a table, or added a column to it.
+    /// Made them a table, or changed its columns or its header.
     Table,
+    /// Renamed their sheet.
+    Rename,
     /// Undid or redid an action.
     Undo,
     /// Entered values.
@@ -82,6 +84,13 @@ pub(crate) enum StepKind {
     /// An automatic change to the range of a chart, a conditional format or a drop-down list.
     Retarget,
     Table,
+    /// Moving, deleting or overwriting a table's header. It covers the table.
+    Header,
+    /// Renaming a sheet.
+    Rename,
+    /// Creating a name or a table, and using one in a conditional format. These steps have a name.
+    DefineName,
+    UseName,
     /// The first value in the free row below a list.
     NewRecord,
     /// Extending ranges to a record above the first. It covers the list and its totals.
@@ -105,13 +114,18 @@ impl From<StepKind> for ActionKind {
             StepKind::Format => ActionKind::Format,
             StepKind::Note => ActionKind::Note,
             StepKind::Clear => ActionKind::Clear,
-            StepKind::Fill | StepKind::Reanchor | StepKind::Reference | StepKind::FixedReference => {
-                ActionKind::Formula
-            }
-            StepKind::Attach | StepKind::Detach | StepKind::DropDown | StepKind::Retarget => {
-                ActionKind::ChartOrRule
-            }
-            StepKind::Table => ActionKind::Table,
+            StepKind::Fill
+            | StepKind::Reanchor
+            | StepKind::Reference
+            | StepKind::FixedReference
+            | StepKind::DefineName => ActionKind::Formula,
+            StepKind::Attach
+            | StepKind::Detach
+            | StepKind::DropDown
+            | StepKind::Retarget
+            | StepKind::UseName => ActionKind::ChartOrRule,
+            StepKind::Table | StepKind::Header => ActionKind::Table,
+            StepKind::Rename => ActionKind::Rename,
             StepKind::Undo => ActionKind::Undo,
             StepKind::Overwrite | StepKind::NewRecord | StepKind::FirstRecord | StepKind::Separate => {
                 ActionKind::Edit

@@ -40,6 +40,9 @@ pub(crate) struct Step {
     /// The id of the next row's slot, if that row already had content. A write to it is no new record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) next_row: Option<String>,
+    /// The name that the step defines or uses, in lowercase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) name: Option<String>,
     /// True if the step was undone or redone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_reverted: bool,
@@ -85,13 +88,25 @@ impl Step {
         let is_taken = nearby.any(|col| sheet.cell_at(below, col).is_some() && sheet.is_in_list(range, col));
         let next_row =
             sheet.rows.slot_at(below).filter(|_| is_taken).map(|slot| sheet.rows.id(slot).into_owned());
-        Some(Step { kind, sheet: sheet.id().to_string(), rows, cols, next_row, is_reverted: false })
+        Some(Step {
+            kind,
+            sheet: sheet.id().to_string(),
+            rows,
+            cols,
+            next_row,
+            name: None,
+            is_reverted: false,
+        })
+    }
+
+    pub(super) fn slots(&self, axis: Axis) -> Option<&[String; 2]> {
+        if axis == Axis::Row { self.rows.as_ref() } else { self.cols.as_ref() }
     }
 
     /// Returns the first and the last row or column, which may have been deleted. `None` means all.
     pub(super) fn ends(&self, sheet: &Sheet, axis: Axis) -> Option<[DimensionKey; 2]> {
         let lines = sheet.dimension(axis);
-        let [one, other] = if axis == Axis::Row { self.rows.as_ref()? } else { self.cols.as_ref()? };
+        let [one, other] = self.slots(axis)?;
         let line = |slot: &str| Some(lines.arrangement().rows.row(lines.key_for_id(slot)?));
         let (one, other) = (line(one)?, line(other)?);
         Some(if lines.comes_before(other, one) { [other, one] } else { [one, other] })

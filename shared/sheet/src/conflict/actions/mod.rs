@@ -29,7 +29,7 @@ use super::{AuthoredValue, BatchId, Conflict, truncate_value};
 use crate::formula::convert::current_address;
 use crate::formula::stored::{StoredReference, references};
 use crate::grid::range::bounding_range;
-use crate::{Axis, CellRange, Position, SheetDocument, SheetEdit, WorkbookChange};
+use crate::{Axis, Cell, CellRange, Position, Sheet, SheetDocument, SheetEdit, Style, WorkbookChange};
 
 /// The prefix of the ids of action conflicts. The ids of dismissed ones are keys in `resolvedConflicts`.
 const CLASH: &str = "actions/";
@@ -98,6 +98,22 @@ impl SheetDocument {
 
     /// Adds a step to the current action, if one has begun. Call this before the cells move.
     pub(crate) fn add_step(&mut self, kind: StepKind, sheet: &str, range: CellRange) {
+        self.push_step(kind, sheet, range);
+
+        let changes_rows = match kind {
+            StepKind::Cut | StepKind::Paste | StepKind::Overwrite | StepKind::Clear => true,
+            StepKind::Delete => range.cols() == Axis::Col.count(),
+            _ => false,
+        };
+        let tables = self.workbook.sheet(sheet).filter(|_| changes_rows).map_or(&[][..], Sheet::tables);
+        let has_header =
+            |table: &CellRange| range.overlaps(&CellRange { last_row: table.first_row, ..*table });
+        for table in Vec::from_iter(tables.iter().map(|table| table.range).filter(has_header)) {
+            self.push_step(StepKind::Header, sheet, table);
+        }
+    }
+
+    fn push_step(&mut self, kind: StepKind, sheet: &str, range: CellRange) {
         let (Some((_, steps)), Some(sheet)) = (&mut self.actions.open, self.workbook.sheet(sheet)) else {
             return;
         };
@@ -109,6 +125,15 @@ impl SheetDocument {
         let step = Step::new(kind, sheet, range);
         if steps.len() < 2 * STEPS_MAX {
             steps.extend(step.filter(|step| !steps.contains(step)));
+        }
+    }
+
+    /// Adds a step that is about a name. `range` is where a conflict is shown.
+    pub(crate) fn add_name_step(&mut self, kind: StepKind, name: &str, sheet: &str, range: CellRange) {
+        let step = self.workbook.sheet(sheet).and_then(|sheet| Step::new(kind, sheet, range));
+        if let Some((_, steps)) = self.actions.open.as_mut().filter(|(_, steps)| steps.len() < 2 * STEPS_MAX)
+        {
+            steps.extend(step.map(|step| Step { name: Some(name.to_lowercase()), ..step }));
         }
     }
 
@@ -149,6 +174,26 @@ impl SheetDocument {
     pub(crate) fn add_reverted_steps(&mut self, reverted: &[Step]) {
         if let Some((_, steps)) = &mut self.actions.open {
             steps.extend(reverted.iter().map(|step| Step { is_reverted: true, ..step.clone() }));
+        }
+    }
+
+    /// Adds the steps of a paste or a fill, whose content has been written. `styles` has an entry for each
+    /// cell.
+    pub(crate) fn add_copy_steps(&mut self, sheet: &str, styles: &[(Position, Option<Style>)]) {
+        // The copies refer to positions on other sheets, not to records that the user chose.
+        let Some(here) = self.workbook.sheet(sheet) else { return };
+        let mut outward = styles.iter().filter_map(|(at, _)| match here.cell_at(at.row, at.col)? {
+            Cell::Formula(stored) if references(stored).any(|it| it.sheet.is_some()) => Some(stored.clone()),
+            _ => None,
+        });
+        for stored in [outward.next(), outward.next_back()].into_iter().flatten() {
+            self.add_reference_steps(StepKind::FixedReference, &stored, sheet);
+        }
+
+        // A style belongs to the copied value, even where it changes nothing.
+        let styled = styles.iter().filter(|(_, style)| style.is_some());
+        if let Some(range) = bounding_range(styled.map(|(at, _)| *at)) {
+            self.add_step(StepKind::Format, sheet, range);
         }
     }
 

@@ -9,6 +9,8 @@ use super::{ActionKind, Step};
 use crate::conflict::records::CellWrite;
 use crate::conflict::{BatchId, WriteTarget};
 use crate::edit::shared_key;
+use crate::formula::convert::current_address;
+use crate::formula::stored::references;
 use crate::{Axis, Cell, CellRange, Position, Sheet, SheetDocument, SheetId};
 
 /// The place at which two actions conflict.
@@ -22,6 +24,9 @@ pub(super) struct Overlap {
 /// Returns true if two steps on the same cells conflict. Each pair is listed once, in either order.
 fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
     match (one.kind, other.kind) {
+        // An undo must not take back another user's name.
+        (Rename, other) => other == Rename && one.is_reverted,
+        (_, Rename) => false,
         // Otherwise, only the record's values matter.
         (NewRecord, other) => other == Move,
         (_, NewRecord) => false,
@@ -34,11 +39,15 @@ fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
         (Cut | Paste | RemoveRecords | Separate, _) => true,
         // A move takes along what belongs to single cells, but it changes the ends of ranges.
         (Move | MoveRecords, other) => !matches!(other, Format | Note | Clear | Overwrite | Reanchor),
+        // The header decides which cells are data, and what formulas call them.
+        (Header, other) => !matches!(other, Format | Note),
+        // The other user has changed which records are duplicates.
+        (RemoveDuplicates, Overwrite | Clear) => true,
         (CutTable, Insert) | (FixedReference, Retarget | Sort | SortPart) => true,
         // Only the ranges that existed have grown.
         (FirstRecord, Reference | FixedReference | Attach | DropDown) => true,
         (Sort | SortPart, Sort | SortPart) => true,
-        (Merge, Merge | Sort | SortPart | Delete) => true,
+        (Merge, Merge | Sort | SortPart | Delete | Overwrite | Fill | RemoveDuplicates) => true,
         (Retarget, Detach | DropDown) => true,
         (Clear, Overwrite) => true,
         // A cell has a single style.
@@ -59,6 +68,15 @@ fn conflict_in_same_rows(one: &Step, other: &Step) -> bool {
     }
 }
 
+/// Returns true if a step inserts rows or columns that a cut cannot take along. It can if they run through
+/// both its source and its destination, and the destination had no data with ranges of its own.
+fn disrupts_cut(insertion: &Step, action: &[Step]) -> bool {
+    let axis = if insertion.cols.is_none() { Axis::Row } else { Axis::Col };
+    let side =
+        |kind| action.iter().find(|step| step.kind == kind).map(|step| (&step.sheet, step.slots(axis)));
+    insertion.kind == Insert && (side(Cut) != side(Paste) || side(Overwrite).is_some())
+}
+
 impl Step {
     fn shown_kind(&self) -> ActionKind {
         if self.is_reverted { ActionKind::Undo } else { self.kind.into() }
@@ -70,6 +88,13 @@ impl Step {
         !lines.comes_before(one[1], other[0]) && !lines.comes_before(other[1], one[0])
     }
 
+    /// Returns true if the step deletes rows from above a sorted range, which it is known to overlap.
+    fn deletes_header_of(&self, sort: &Step, sheet: &Sheet) -> bool {
+        let ends = self.ends(sheet, Axis::Row).zip(sort.ends(sheet, Axis::Row));
+        self.kind == Delete
+            && ends.is_some_and(|(deleted, sorted)| sheet.rows.comes_before(deleted[0], sorted[0]))
+    }
+
     /// Returns true if a cell is in a new record directly below the step's range.
     fn is_followed_by(&self, sheet: &Sheet, range: CellRange, at: Position) -> bool {
         let slot = || sheet.rows.slot_at(at.row).map(|slot| sheet.rows.id(slot));
@@ -77,6 +102,21 @@ impl Step {
             && at.row == range.last_row + 1
             && slot().as_deref() != self.next_row.as_deref()
             && sheet.is_in_list(range, at.col)
+    }
+
+    /// Returns true if a cell is in a row that was inserted above the step's range, or in a column that was
+    /// inserted after it. A list grows in these directions too.
+    fn borders_inserted_cell(&self, sheet: &Sheet, range: CellRange, at: Position) -> bool {
+        let is_above = range.rows() > 1
+            && (range.first_row.saturating_sub(FIELDS_MAX)..range.first_row).contains(&at.row)
+            && (at.row..range.first_row).all(|row| sheet.rows.is_inserted(row))
+            && sheet.is_in_list(range, at.col)
+            && matches!(sheet.cell_at(at.row, at.col), Some(Cell::Number(_) | Cell::Formula(_)));
+        let is_after = range.cols() > 1
+            && (range.rows() == 1 || (range.first_row..=range.last_row).contains(&at.row))
+            && (range.last_col + 1..=range.last_col + FIELDS_MAX).contains(&at.col)
+            && (range.last_col + 1..=at.col).all(|col| sheet.cols.is_inserted(col));
+        matches!(self.kind, Reference | FixedReference | Attach | DropDown) && (is_above || is_after)
     }
 
     /// Returns true if the step would have included a record that was added at the end of its range.
@@ -90,20 +130,21 @@ impl SheetDocument {
     pub(super) fn clash_of_actions(&self, steps: &[Step], others: &[Step]) -> Option<Overlap> {
         let mut pairs = steps.iter().flat_map(|one| others.iter().map(move |other| (one, other)));
         pairs.find_map(|(one, other)| {
+            if one.name.is_some() || other.name.is_some() {
+                return self.clash_of_names(one, other);
+            }
             let sheet = self.workbook.sheet(&one.sheet).filter(|_| one.sheet == other.sheet)?;
             let [rows, cols] = [Axis::Row, Axis::Col].map(|axis| one.overlaps_along(other, sheet, axis));
-            let conflicts = |one: &Step, other: &Step| {
-                rows && if cols {
-                    conflict_on_same_cells(one, other)
-                } else {
-                    conflict_in_same_rows(one, other)
-                }
+            // `action` is all the steps of the one that `one` belongs to.
+            let conflicts = |one: &Step, action: &[Step], other: &Step| {
+                let is_listed =
+                    if cols { conflict_on_same_cells(one, other) } else { conflict_in_same_rows(one, other) };
+                is_listed
+                    || cols && matches!(one.kind, Cut | Paste) && disrupts_cut(other, action)
+                    || matches!(other.kind, Sort | SortPart) && one.deletes_header_of(other, sheet)
+                    || other.kind == SortPart && self.hides_imported_cell(sheet, one)
             };
-            let conflicts = |one: &Step, other: &Step| {
-                conflicts(one, other)
-                    || rows && other.kind == SortPart && self.hides_imported_cell(sheet, one)
-            };
-            if !conflicts(one, other) && !conflicts(other, one) {
+            if !rows || !conflicts(one, steps, other) && !conflicts(other, others, one) {
                 return None;
             }
             let corners = [one, other].map(|step| step.range(sheet).map(|range| range.top_left()));
@@ -114,6 +155,18 @@ impl SheetDocument {
             let kinds = [one.shown_kind(), other.shown_kind()];
             Some(Overlap { sheet: sheet.id().clone(), at: at.unwrap_or_default(), kinds })
         })
+    }
+
+    /// If two users choose the same name, formulas in cells follow their own definition. Rules do not.
+    fn clash_of_names(&self, one: &Step, other: &Step) -> Option<Overlap> {
+        let rule = match (one.kind, other.kind) {
+            (UseName, DefineName) => one,
+            (DefineName, UseName) => other,
+            _ => return None,
+        };
+        let sheet = self.workbook.sheet(&rule.sheet).filter(|_| one.name == other.name)?;
+        let kinds = [one.shown_kind(), other.shown_kind()];
+        Some(Overlap { sheet: sheet.id().clone(), at: rule.range(sheet)?.top_left(), kinds })
     }
 
     /// Returns true if a step has deleted a row, and with it a cell next to a sorted range that has no write
@@ -155,7 +208,15 @@ impl SheetDocument {
         let own_kind =
             owner.and_then(|action| action.steps.first()).map_or(ActionKind::Edit, Step::shown_kind);
 
-        steps.iter().filter(|step| *step.sheet == **id).find_map(|step| {
+        steps.iter().find_map(|step| {
+            if step.kind == RemoveRecords
+                && let Some((at, _)) = writes.iter().find(|(at, _)| self.refers_to(sheet, *at, step))
+            {
+                return Some(Overlap { sheet: id.clone(), at: *at, kinds: [step.shown_kind(), own_kind] });
+            }
+            if *step.sheet != **id {
+                return None;
+            }
             let range = step.range(sheet)?;
             let (at, _) = writes
                 .iter()
@@ -164,6 +225,17 @@ impl SheetDocument {
             let at = if step.kind == NewRecord { range.top_left() } else { *at };
             Some(Overlap { sheet: id.clone(), at, kinds: [step.shown_kind(), own_kind] })
         })
+    }
+
+    /// Returns true if a cell has a formula that refers to any of a step's cells.
+    fn refers_to(&self, home: &Sheet, at: Position, step: &Step) -> bool {
+        let Some(Cell::Formula(stored)) = home.cell_at(at.row, at.col) else { return false };
+        let Some(sheet) = self.workbook.sheet(&step.sheet) else { return false };
+        let Some(range) = step.range(sheet) else { return false };
+        references(stored)
+            .filter(|reference| reference.sheet.unwrap_or(home.id()) == step.sheet)
+            .filter_map(|reference| current_address(sheet, &reference))
+            .any(|address| CellRange::from(&address).overlaps(&range))
     }
 
     fn conflicts_with_write(
@@ -181,13 +253,21 @@ impl SheetDocument {
             let is_rewritten = write.is_rewrite && is_filled;
             return match step.kind {
                 Cut => step.is_reverted || !write.has_value || is_entry,
-                Paste => step.is_reverted || is_rewritten || is_entry && sheet.rows.is_inserted(at.row),
+                Paste => {
+                    let is_inserted = sheet.rows.is_inserted(at.row) || sheet.cols.is_inserted(at.col);
+                    step.is_reverted || is_rewritten || is_entry && is_inserted
+                }
                 RemoveRecords | Separate => true,
+                Header => is_entry && matches!(sheet.cell_at(at.row, at.col), Some(Cell::Formula(_))),
                 NewRecord => is_entry && !step.is_reverted && self.mixes_records(sheet, range),
-                Clear | Merge | Undo | Reanchor | FirstRecord => is_rewritten,
+                Merge => is_rewritten || is_entry && at != range.top_left(),
+                Clear | Undo | Reanchor | FirstRecord => is_rewritten,
                 Insert => is_entry && !step.is_reverted && sheet.has_blank_table_row(range, at),
                 _ => false,
             };
+        }
+        if is_entry && step.borders_inserted_cell(sheet, range, at) {
+            return true;
         }
         let is_in_rows = (range.first_row..=range.last_row).contains(&at.row);
         match step.kind {
