@@ -22,6 +22,8 @@ pub enum PageInput {
     Title(String),
     /// True if the user can edit.
     Editable(bool),
+    /// Switches a text document to its preview.
+    Preview,
     /// Resubmits edits that the session was too busy to accept.
     Retry,
     /// Undoes the user's own latest edits.

@@ -161,7 +161,9 @@ pub async fn run_until(
         return Err(error.into());
     }
     let _ = service.catalog.webhooks.load().await;
-    if let Some(secret) = new_secret {
+    if new_secret.is_some() && service.is_sso_required() {
+        tracing::info!("to invite the first administrator, create a link with `rustidocs-server token`");
+    } else if let Some(secret) = new_secret {
         first_link::announce(&service.auth, &secret, address, certificate.is_some()).await;
     }
     if !matches!(timeout(SETTLE_DEADLINE, service.load_revocations()).await, Ok(Ok(()))) {

@@ -293,6 +293,7 @@ impl Panel<Account> {
             Ok(())
         });
         let sessions = self.sessions_button(id, &name);
+        let tokens = self.tokens_button(id, &name, true);
         let own = id.to_owned();
         let email = self.button(tr("Email…"), tr("Your email address"), async move |panel| {
             let members: Vec<TeamMember> = panel.api.list("/members").await?;
@@ -310,6 +311,6 @@ impl Panel<Account> {
             }
             Ok(())
         });
-        self.parts.own.extend([row(&title, "", [rename, email, device, sessions].map(Cast::upcast))]);
+        self.parts.own.extend([row(&title, "", [rename, email, device, sessions, tokens].map(Cast::upcast))]);
     }
 }

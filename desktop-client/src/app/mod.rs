@@ -468,6 +468,9 @@ impl App {
             open.page.emit(PageInput::Editable(editable));
         }
         if is_first {
+            if open.status.access.role == AccessRole::Read {
+                open.page.emit(PageInput::Preview);
+            }
             open.place.take().into_iter().for_each(|place| open.page.emit(PageInput::Place(place)));
             open.page.emit(PageInput::Arrived);
             open.page.emit(PageInput::Focus);

@@ -185,6 +185,12 @@ impl CommentStore {
         Ok(list)
     }
 
+    /// Removes a document's cached comment threads.
+    pub fn forget_threads(&self, document: &DocumentId) {
+        // There may be none.
+        let _ = fs::remove_file(self.folder.threads_path(document));
+    }
+
     /// Returns a document's cached comment threads.
     pub fn cached_threads(&self, document: &DocumentId) -> Vec<Thread> {
         serde_json::from_slice(&fs::read(self.folder.threads_path(document)).unwrap_or_default())

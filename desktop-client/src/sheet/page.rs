@@ -139,7 +139,7 @@ impl Component for SheetPage {
             PageInput::Peers(peers) => self.binding.set_peers(peers),
             PageInput::Person(name) => self.binding.set_user_name(name),
             PageInput::Editable(editable) => self.binding.set_editable(editable),
-            PageInput::Title(_) | PageInput::Online(_) => {}
+            PageInput::Title(_) | PageInput::Online(_) | PageInput::Preview => {}
             PageInput::Retry => self.binding.retry(),
             PageInput::Undo => self.binding.undo(),
             PageInput::Redo => self.binding.redo(),

@@ -230,6 +230,7 @@ impl Component for TextPage {
                 self.spelling.set_title(&title);
                 self.schedule_count(&sender);
             }
+            PageInput::Preview => self.tools.show_preview(),
             PageInput::Place(place) => self.restore_caret(place),
             PageInput::Online(is_online) => self.is_online = is_online,
             PageInput::Retry => self.input.outgoing.retry(),

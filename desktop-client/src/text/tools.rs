@@ -155,6 +155,15 @@ impl Tools {
         }
     }
 
+    /// Selects the Preview button, as a click would.
+    pub(super) fn show_preview(&self) {
+        if let Some(button) = self.modes.last_child().and_downcast::<gtk::ToggleButton>() {
+            button.set_active(true);
+        }
+        self.is_previewing.set(true);
+        self.show();
+    }
+
     pub(super) fn widget(&self) -> &gtk::Box {
         &self.root
     }

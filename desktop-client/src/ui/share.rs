@@ -1,30 +1,33 @@
 //! The Share dialog. Users can give members access, create links with a role and an expiration, or copy the
 //! document's URL. The wording matches the web app (`doc-service/web/src/share`).
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
+use rustidocs_document::DocumentKind;
 use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::{Meta, SharedFolder, Sharing};
-use rustidocs_document::users::member::{MemberState, TeamMember};
+use rustidocs_document::users::member::{Group, LinkRules, MemberState, TeamMember};
 use rustidocs_document::users::{Access, AccessRole};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::choices::{Choice, enable_when_chosen};
+use super::members::groups;
 use super::panel::{
     Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
     selected_value, translated_choices,
 };
 use super::widgets::hbox;
-use crate::i18n::{msgid, tr};
+use crate::i18n::{msgid, tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, ServerAddress};
 
-/// The roles a link can grant, with their labels. The first is the default.
+/// The roles that can be granted, with their labels. The first is the default.
 pub const ROLES: [(AccessRole, &str); 4] = [
     (AccessRole::Read, msgid("Viewer")),
     (AccessRole::Comment, msgid("Commenter")),
@@ -42,13 +45,11 @@ const RIGHTS: [(Permission, &str); 6] = [
     (Permission::Owner, msgid("Owner")),
 ];
 
-/// The link expiry options, with their labels. The first is the default.
-const ENDS: [(Option<&str>, &str); 4] = [
-    (Some("7d"), msgid("In 7 days")),
-    (Some("30d"), msgid("In 30 days")),
-    (Some("1d"), msgid("In 1 day")),
-    (None, msgid("Never")),
-];
+/// The roles of links and personal tokens, which can neither share nor delete.
+pub(super) const LIMITED_ROLES: [(AccessRole, &str); 3] = [ROLES[0], ROLES[1], ROLES[2]];
+
+/// The lifetimes that a link can have, in days. The first is the default.
+const LINK_DAYS: [u32; 3] = [7, 30, 1];
 
 /// The message shown in the Share dialog when the service does not require tokens.
 const OPEN_TO_ALL: &str = msgid("Anyone with access to this server can open this link and edit.");
@@ -72,6 +73,7 @@ struct LinkList {
     data: Vec<ShareLink>,
     #[serde(default)]
     has_hidden: bool,
+    policy: LinkRules,
 }
 
 #[derive(Deserialize)]
@@ -136,24 +138,35 @@ pub fn open(
     if !access.links {
         return;
     }
-    panel.run(async move |panel| {
-        let has_hidden = panel.load_links().await?;
-        let meta: Meta = panel.api.get(&format!("/documents/{}", panel.parts.id)).await?;
-        let hidden =
-            tr("This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.");
-        let deleted = tr("Anyone with access can also read deleted content, because this document \
-            was created to keep it.");
-        group.set_description(has_hidden.then_some(hidden).or(meta.keep_deleted.then_some(deleted)));
-        Ok(())
+    let role = choice_row(tr("Role"), &LIMITED_ROLES);
+    let end = adw::ComboRow::builder().title(tr("Expires")).build();
+    let lifetimes = Rc::new(RefCell::new(Vec::new()));
+    set_lifetimes(&end, &lifetimes, None);
+    panel.run({
+        let (form, end, lifetimes) = (form.clone(), end.clone(), Rc::clone(&lifetimes));
+        async move |panel| {
+            let (has_hidden, policy) = panel.load_links().await?;
+            form.set_sensitive(policy.allowed);
+            form.set_description(
+                (!policy.allowed).then(|| tr("An administrator has turned off guest links.")),
+            );
+            if policy.max_days.is_some() {
+                set_lifetimes(&end, &lifetimes, policy.max_days);
+            }
+            let meta: Meta = panel.api.get(&format!("/documents/{}", panel.parts.id)).await?;
+            group.set_description(hidden_content_warning(&meta, has_hidden));
+            Ok(())
+        }
     });
-    let (role, end) = (choice_row(tr("Role"), &ROLES), choice_row(tr("Expires"), &ENDS));
     let name = adw::EntryRow::builder().title(tr("Recipient (optional)")).build();
     let root = server.base_url().unwrap_or_default();
     for widget in [role.upcast_ref::<gtk::Widget>(), end.upcast_ref(), name.upcast_ref()] {
         form.add(widget);
     }
     let make = panel.button(tr("Create link"), tr("Create link"), async move |panel| {
-        let (role, expires) = (selected_value(&role, &ROLES), selected_value(&end, &ENDS));
+        let role = selected_value(&role, &LIMITED_ROLES);
+        let days = lifetimes.borrow().get(end.selected() as usize).copied().flatten();
+        let expires = days.map(|days| format!("{days}d"));
         let body = json!({ "role": role, "expires_in": expires, "name": entry_text(&name) });
         let link: Value =
             panel.api.call(Method::POST, &format!("/documents/{}/links", panel.parts.id), body).await?;
@@ -167,6 +180,43 @@ pub fn open(
     if access.team {
         panel.run(async |panel| panel.load_members().await);
     }
+}
+
+/// Fills a row with the lifetimes that a link can have, and stores them in `values`. `None` means forever.
+fn set_lifetimes(row: &adw::ComboRow, values: &RefCell<Vec<Option<u32>>>, max_days: Option<u32>) {
+    let shorter = LINK_DAYS.into_iter().filter(|days| max_days.is_none_or(|max| *days < max));
+    let days = Vec::from_iter(shorter.map(Some).chain([max_days]));
+    let labels = Vec::from_iter(days.iter().map(|days| days.map_or_else(|| tr("Never").to_owned(), in_days)));
+    row.set_model(Some(&gtk::StringList::new(&Vec::from_iter(labels.iter().map(String::as_str)))));
+    values.replace(days);
+}
+
+/// Describes when something expires.
+pub(super) fn in_days(count: u32) -> String {
+    trn!("In {count} day", "In {count} days", count, count)
+}
+
+/// Describes the role and the expiry of a link or a token.
+pub(super) fn role_and_expiry(role: AccessRole, expires: Option<Timestamp>) -> String {
+    let end = expires
+        .map_or_else(|| tr("Never expires").to_owned(), |end| local_time(end.as_millis(), tr("Expires %x")));
+    join_details(&[label_for(&ROLES, &role), &end])
+}
+
+/// Returns the warning about content that readers receive without seeing it, if a document has any.
+fn hidden_content_warning(meta: &Meta, has_hidden: bool) -> Option<&'static str> {
+    Some(match meta.kind {
+        DocumentKind::Sheet if has_hidden => {
+            tr("This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.")
+        }
+        DocumentKind::Text if has_hidden => {
+            tr("This document has hidden text. Anyone with access can read it.")
+        }
+        _ if meta.keep_deleted => tr(
+            "Anyone with access can also read deleted content, because this document was created to keep it.",
+        ),
+        _ => return None,
+    })
 }
 
 /// Opens the dialog for a folder.
@@ -213,12 +263,12 @@ impl Panel<ShareDialog> {
         row
     }
 
-    /// Shows the links, and returns true if the document has hidden content.
-    async fn load_links(self: &Rc<Self>) -> Result<bool, DirectoryError> {
-        let LinkList { data: links, has_hidden } =
+    /// Shows the links. Returns whether the document has hidden content, and the rules for links.
+    async fn load_links(self: &Rc<Self>) -> Result<(bool, LinkRules), DirectoryError> {
+        let LinkList { data: links, has_hidden, policy } =
             self.api.get_all(&format!("/documents/{}/links", self.parts.id)).await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
-        Ok(has_hidden)
+        Ok((has_hidden, policy))
     }
 
     fn link_row(self: &Rc<Self>, ShareLink { id, role, name, expires }: ShareLink) -> adw::ActionRow {
@@ -228,11 +278,7 @@ impl Panel<ShareDialog> {
             panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             Box::pin(panel.load_links()).await.map(drop)
         });
-        let end = expires.map_or_else(
-            || tr("Never expires").to_owned(),
-            |end| local_time(end.as_millis(), tr("Expires %x")),
-        );
-        row(name, &join_details(&[label_for(&ROLES, &role), &end]), [revoke.upcast()])
+        row(name, &role_and_expiry(role, expires), [revoke.upcast()])
     }
 
     /// The path for replacing or removing the settings.
@@ -279,12 +325,13 @@ impl Panel<ShareDialog> {
     async fn load_members(self: &Rc<Self>) -> PanelResult {
         if let Some(sharing) = self.sharing().await? {
             let members: Vec<TeamMember> = self.api.list("/members").await?;
-            self.show_members(&sharing, &members);
+            let groups: Vec<Group> = self.api.list("/groups").await?;
+            self.show_members(&sharing, &members, &groups);
         }
         Ok(())
     }
 
-    fn show_members(self: &Rc<Self>, sharing: &Sharing, members: &[TeamMember]) {
+    fn show_members(self: &Rc<Self>, sharing: &Sharing, members: &[TeamMember], groups: &[Group]) {
         let choose = |name: &str, rights: &[_], role: Option<AccessRole>, id: Option<String>| {
             let give = async move |panel: &Rc<Self>, right| panel.grant(id.clone(), right).await;
             let setting =
@@ -303,7 +350,21 @@ impl Panel<ShareDialog> {
                 None => rest.push((Some(id.clone()), name)),
             }
         }
-        rows.push(choose(tr("All members"), &rights[..rights.len() - 1], sharing.workspace, None));
+        // Only a member can be the owner.
+        let roles = &rights[..rights.len() - 1];
+        let names = Vec::from_iter(groups.iter().map(|group| tr!("{name} (group)", name = group.name)));
+        for (group, name) in groups.iter().zip(&names) {
+            let id = Some(group.id.clone());
+            match sharing.people.get(&group.id) {
+                Some(role) => {
+                    let row = choose(name, roles, Some(*role), id);
+                    row.set_subtitle(&groups::summary(group, members));
+                    rows.push(row);
+                }
+                None => rest.push((id, name)),
+            }
+        }
+        rows.push(choose(tr("All members"), roles, sharing.workspace, None));
         if rest.len() > 1 {
             rows.push(self.add_people_row(&rest));
         }
@@ -329,7 +390,7 @@ impl Panel<ShareDialog> {
         row("", "", [hbox(6, &[&person_widget, &role_widget, &add]).upcast()])
     }
 
-    /// Grants a permission to one member or to everyone. Other grants stay as they are.
+    /// Grants a permission to a member, a group or everyone. Other grants stay as they are.
     async fn grant(self: &Rc<Self>, member: Option<String>, right: Permission) -> PanelResult {
         let change = match (member, right) {
             (member, Permission::Owner) => json!({ "owner": member }),

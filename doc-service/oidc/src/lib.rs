@@ -8,8 +8,8 @@
 //! The browser stores each attempt's secrets in a cookie, so the service is stateless.
 //!
 //! ```
-//! let attempt: rustidocs_oidc::SignInAttempt = "state.nonce.verifier".parse()?;
-//! assert_eq!(attempt.to_string(), "state.nonce.verifier");
+//! let attempt: rustidocs_oidc::SignInAttempt = "state.nonce.verifier.false".parse()?;
+//! assert_eq!(attempt.to_string(), "state.nonce.verifier.false");
 //! # Ok::<(), String>(())
 //! ```
 
@@ -56,6 +56,7 @@ pub struct SignInAttempt {
     state: String,
     nonce: String,
     verifier: String,
+    asks_consent: bool,
 }
 
 /// A user, as reported by the provider.
@@ -69,6 +70,31 @@ pub struct OidcUser {
     pub email: Option<String>,
     /// The full name.
     pub name: Option<String>,
+    /// The values of the `groups` claim, or `None` if they could not be fetched.
+    pub groups: Option<Vec<String>>,
+}
+
+/// The outcome of a sign-in.
+pub struct SignedIn {
+    /// The user.
+    pub user: OidcUser,
+    /// A token for [`Provider::refresh`], if the provider sent one.
+    pub refresh_token: Option<String>,
+    /// True if there is no refresh token, but an attempt that asks for the user's consent may get one.
+    pub needs_consent: bool,
+}
+
+/// The provider's answer to a refresh token.
+pub enum Refresh {
+    /// The user still has an account.
+    Confirmed {
+        /// The token to use next time. The old one may no longer work.
+        refresh_token: String,
+        /// The user's current details, unless they could not be fetched.
+        user: Option<OidcUser>,
+    },
+    /// The account was deleted or disabled, or the token has expired.
+    Rejected,
 }
 
 impl fmt::Debug for Provider {
@@ -79,7 +105,7 @@ impl fmt::Debug for Provider {
 
 impl fmt::Display for SignInAttempt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}.{}", self.state, self.nonce, self.verifier)
+        write!(f, "{}.{}.{}.{}", self.state, self.nonce, self.verifier, self.asks_consent)
     }
 }
 
@@ -88,8 +114,8 @@ impl FromStr for SignInAttempt {
 
     fn from_str(text: &str) -> Result<SignInAttempt, String> {
         let parts: Vec<String> = text.split('.').map(str::to_owned).collect();
-        let [state, nonce, verifier] =
+        let [state, nonce, verifier, asks_consent] =
             parts.try_into().map_err(|_| "no sign-in is in progress in this browser")?;
-        Ok(SignInAttempt { state, nonce, verifier })
+        Ok(SignInAttempt { state, nonce, verifier, asks_consent: asks_consent == "true" })
     }
 }

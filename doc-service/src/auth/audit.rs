@@ -45,8 +45,8 @@ pub struct Audit {
 #[derive(Debug)]
 struct Fold {
     since: u64,
-    /// The address and details of each recorded entry.
-    variants: Vec<(String, String)>,
+    /// The address, document and details of each recorded entry.
+    variants: Vec<(String, Option<String>, String)>,
     /// The last repeat that was not recorded.
     folded: Option<AuditEntry>,
 }
@@ -66,16 +66,23 @@ impl Audit {
         document: Option<&DocumentId>,
         detail: impl ToString,
     ) {
-        let (by, from, document) =
-            (claims.author(), claims.from.clone(), document.map(DocumentId::to_string));
+        let mut by = claims.author();
+        // What a personal token does is listed under its owner.
+        by.id = claims.member().map(str::to_owned).or(by.id);
+        let from = claims.from.clone();
+        let document = document.map(DocumentId::to_string);
         let (id, time, detail) = (String::new(), now_ms(), detail.to_string());
         let entry = AuditEntry { id, time, action, by, from, document, detail, repeats: None };
         if self.folds.lock().len() >= FOLDS_MAX {
             self.flush(true).await;
         }
         let entry = if is_folded(action) { self.fold(entry) } else { Some(entry) };
-        // Opening a document must not depend on the shard that stores the log.
-        let wait = if action == AuditAction::Opened { Duration::ZERO } else { WAIT_MAX };
+        // Opening a document, or refusing to, must not depend on the shard that stores the log.
+        let wait = if matches!(action, AuditAction::Opened | AuditAction::Denied) {
+            Duration::ZERO
+        } else {
+            WAIT_MAX
+        };
         self.write(Vec::from_iter(entry), wait).await;
     }
 
@@ -99,10 +106,12 @@ impl Audit {
 
     /// Returns the entry, or `None` if it only counts as a repeat.
     fn fold(&self, entry: AuditEntry) -> Option<AuditEntry> {
-        let (key, mut folds) =
-            (json!([entry.action, entry.by, entry.document]).to_string(), self.folds.lock());
+        // A caller can be denied any number of documents, even ones that do not exist.
+        let document = entry.document.as_ref().filter(|_| entry.action != AuditAction::Denied);
+        let key = json!([entry.action, entry.by, document]).to_string();
+        let mut folds = self.folds.lock();
         let fold = folds.entry(key).or_insert(Fold { since: entry.time, variants: Vec::new(), folded: None });
-        let variant = (entry.from.clone(), entry.detail.clone());
+        let variant = (entry.from.clone(), entry.document.clone(), entry.detail.clone());
         if fold.variants.len() < VARIANTS_MAX && !fold.variants.contains(&variant) {
             fold.variants.push(variant);
             return Some(entry);
@@ -133,6 +142,6 @@ impl Audit {
 }
 
 fn is_folded(action: AuditAction) -> bool {
-    use AuditAction::{Exported, Opened, RequestedAccess, SignInFailed};
-    matches!(action, Exported | Opened | RequestedAccess | SignInFailed)
+    use AuditAction::{Denied, Exported, Opened, RequestedAccess, SignInFailed};
+    matches!(action, Denied | Exported | Opened | RequestedAccess | SignInFailed)
 }

@@ -22,10 +22,10 @@ use shared::names::DocumentId;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
-use super::Permissions;
 use super::authorizer::Auth;
 use super::claims::{AccessRole, Claims, TokenScope};
 use super::denied::AccessDenied;
+use super::{Action, Permissions, Resource};
 use crate::runtime::announce::PermissionChange;
 
 /// Interval for rechecking a share link's permissions even if no change notification arrives.
@@ -58,13 +58,13 @@ impl Authorization {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`Auth::role`].
+    /// Returns the same errors as [`Auth::authorize`].
     pub async fn begin(
         auth: Arc<Auth>,
         claims: Claims,
         document: DocumentId,
     ) -> Result<Authorization, AccessDenied> {
-        let role = auth.role(&claims, &document).await?;
+        let role = auth.authorize(&claims, Action::Read, Resource::Document(&document)).await?;
         Ok(Authorization { auth, claims, document, role: watch::Sender::new(role) })
     }
 
@@ -87,7 +87,7 @@ impl Authorization {
 
     /// The current permissions.
     pub fn permissions(&self) -> Permissions {
-        Permissions { write: *self.role.borrow() >= AccessRole::Write }
+        Permissions { write: Action::Edit.is_allowed_for(*self.role.borrow()) }
     }
 
     /// The current access, as reported to the client.

@@ -1,15 +1,15 @@
-//! Central authorization logic. Decides which actions each user can perform on each document.
+//! Identifies callers, and determines their role for each document.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::api::Timestamp;
-use rustidocs_document::catalog::{Meta, MetaLookup, Sharing};
+use rustidocs_document::catalog::{Meta, MetaLookup};
 use rustidocs_document::users::Access;
-use rustidocs_document::users::member::{AuditAction, Budget, MemberState};
+use rustidocs_document::users::member::{AuditAction, Budget};
 use rustidocs_runtime::client::{Client, ClientError};
-use rustidocs_runtime::time::{Duration, now_ms, sleep};
+use rustidocs_runtime::time::{Duration, sleep};
 use shared::limits::{LINK_CHAIN_MAX, LINK_CHANGES_MAX};
 use shared::names::DocumentId;
 use tokio::sync::broadcast;
@@ -20,11 +20,12 @@ use super::claims::{AccessRole, Claims, TokenScope, TokenValidationError};
 use super::denied::AccessDenied;
 use super::folders::Folders;
 use super::keys::Keys;
+use super::lifetime::now_secs;
 use super::links::{Links, ShareLink};
 use super::members::Members;
 use super::quota::Quotas;
 use super::revocations::Revocations;
-use super::scope;
+use super::{Action, Resource, scope};
 use crate::runtime::announce::{self, PermissionChange};
 use crate::runtime::rate::KeyedRateLimiter;
 
@@ -160,7 +161,11 @@ impl Auth {
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
             Some((_, Some(pass))) if pass.is_invitation => Err(TokenValidationError::Invitation.into()),
             Some((member, Some(pass))) => {
-                Ok(Claims { sponsors: pass.sponsors, ..claims.clone() }.with_member(&member))
+                let claims = Claims { sponsors: pass.sponsors, ..claims.clone() }.with_member(&member);
+                Ok(match pass.token {
+                    Some(token) => claims.limited_to(token),
+                    None => claims,
+                })
             }
             _ => Err(TokenValidationError::SignedOut.into()),
         }
@@ -246,7 +251,7 @@ impl Auth {
     /// # Errors
     ///
     /// Returns [`AccessDenied::Token`] if any of the link's creators has lost access,
-    /// [`AccessDenied::OutOfScope`] while the document is quarantined, or
+    /// [`AccessDenied::OutOfScope`] while the document is quarantined or links are forbidden, or
     /// [`AccessDenied::ClusterUnavailable`] if the cluster is unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
         Ok(self.resolve_link(document, id).await?.0)
@@ -264,8 +269,13 @@ impl Auth {
             MetaLookup::Document(meta) => self.revocations.restrict(meta),
             MetaLookup::Nothing | MetaLookup::Deleted => return Err(TokenValidationError::Revoked.into()),
         };
+        let policy = self.members.link_policy().await?;
         for _ in 0..LINK_CHAIN_MAX {
             let link = self.links.find(document, &id).await?.ok_or(TokenValidationError::Revoked)?;
+            if policy.is_forbidden {
+                return Err(AccessDenied::OutOfScope);
+            }
+            let link = policy.apply(link);
             if link.is_expired(now_secs()) {
                 return Err(TokenValidationError::Expired.into());
             }
@@ -294,20 +304,6 @@ impl Auth {
         Err(TokenValidationError::Revoked.into())
     }
 
-    /// Checks that the caller has at least the given role for a document.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`AccessDenied::Role`] if the role is insufficient, or any error from [`Self::role`].
-    pub async fn require_role(
-        &self,
-        claims: &Claims,
-        document: &DocumentId,
-        needed: AccessRole,
-    ) -> Result<(), AccessDenied> {
-        require_at_least(self.role(claims, document).await?, needed)
-    }
-
     /// Returns the role that the caller had for a deleted document. Share links no longer apply, because they
     /// are deleted with the document.
     pub fn role_for_deleted_document(
@@ -326,40 +322,9 @@ impl Auth {
         covers.then_some(claims.role)
     }
 
-    /// Returns the sharing settings for a new document. Documents created by users are private, and documents
-    /// created by API clients are shared with the workspace. Only members can own documents.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the cluster is unavailable.
-    pub async fn initial_sharing(&self, claims: &Claims) -> Result<Sharing, AccessDenied> {
-        let Some(owner) = claims.member() else { return Ok(Sharing::open()) };
-        let is_program =
-            self.members.find(owner, "").await?.is_some_and(|(it, _)| it.state == MemberState::Program);
-        Ok(Sharing {
-            owner: owner.to_owned(),
-            workspace: is_program.then_some(AccessRole::Write),
-            ..Sharing::default()
-        })
-    }
-
     /// Returns true if the service has members and the caller is allowed to list them.
     pub fn can_view_team(&self, claims: &Claims) -> bool {
-        self.supports_links()
-            && (claims.member().is_some() || self.require_global_role(claims, AccessRole::Admin).is_ok())
-    }
-
-    /// Checks that the caller has at least the given role for the whole service.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`AccessDenied::OutOfScope`] if the token is for one workspace or document, or
-    /// [`AccessDenied::Role`] if the role is too low.
-    pub fn require_global_role(&self, claims: &Claims, needed: AccessRole) -> Result<(), AccessDenied> {
-        match claims.scope {
-            TokenScope::Everything => require_at_least(claims.role, needed),
-            _ => Err(AccessDenied::OutOfScope),
-        }
+        self.supports_links() && (claims.signed_in_member().is_some() || claims.is_global_admin())
     }
 
     /// Checks that the caller can create a document. Returns the workspace to create it in.
@@ -375,6 +340,9 @@ impl Auth {
         id: Option<&str>,
         workspace: Option<String>,
     ) -> Result<Option<String>, AccessDenied> {
+        if claims.token.as_ref().is_some_and(|token| !token.documents.is_empty()) {
+            return Err(AccessDenied::OutOfScope);
+        }
         match &claims.scope {
             TokenScope::Everything => {
                 require_at_least(claims.role, AccessRole::Write)?;
@@ -386,7 +354,7 @@ impl Auth {
             }
             TokenScope::Document(_) | TokenScope::Documents(_) if workspace.is_none() => {
                 let id = id.and_then(|id| id.parse().ok()).ok_or(AccessDenied::OutOfScope)?;
-                self.require_role(claims, &id, AccessRole::Write).await?;
+                self.authorize(claims, Action::Edit, Resource::Document(&id)).await?;
                 Ok(None)
             }
             TokenScope::Workspace(_)
@@ -413,7 +381,7 @@ impl Auth {
                 Ok(ListScope::Workspace(Some(own.clone())))
             }
             TokenScope::Document(own) if workspace.is_none() => {
-                self.require_role(claims, own, AccessRole::Read).await?;
+                self.authorize(claims, Action::Read, Resource::Document(own)).await?;
                 Ok(ListScope::Document(own.clone()))
             }
             TokenScope::Workspace(_)
@@ -440,8 +408,10 @@ impl Auth {
     /// Returns the access details to report to a client that has the given role for a document.
     pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
         let super::Identity { name, id: user } = claims.identity.clone().unwrap_or_default();
-        let (member, links) =
-            (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
+        let (member, links) = (
+            claims.signed_in_member().map(str::to_owned),
+            Action::Share.is_allowed_for(role) && self.supports_links(),
+        );
         let expires = claims.expires.map(Timestamp::from_seconds);
         Access { role, name, user, expires, links, member, team: self.can_view_team(claims) }
     }
@@ -523,12 +493,12 @@ pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders)
         TokenScope::Workspace(own) if *own != meta.workspace || scope::root_document(&meta.id) != meta.id => {
             None
         }
+        TokenScope::Workspace(_) if claims.token.as_ref().is_some_and(|token| !token.covers(&meta.id)) => {
+            None
+        }
         TokenScope::Workspace(_) => {
-            let inherited = folders.granted_role(&meta.shared_folders, claims.member());
-            cap_role(
-                claims,
-                meta.sharing.role_of(claims.member()).max(inherited).filter(|_| !meta.quarantined),
-            )
+            let inherited = folders.granted_role(&meta.shared_folders, claims);
+            claims.cap_role(claims.granted_role(&meta.sharing).max(inherited).filter(|_| !meta.quarantined))
         }
         TokenScope::Documents(patterns) => {
             patterns.iter().any(|it| it.covers(&meta.id)).then_some(claims.role)
@@ -537,20 +507,6 @@ pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders)
     }
 }
 
-/// Combines the role that sharing settings grant with the role in the caller's token.
-pub(super) fn cap_role(claims: &Claims, granted: Option<AccessRole>) -> Option<AccessRole> {
-    match claims.role {
-        role if role == AccessRole::Admin || claims.scope == TokenScope::Everything => Some(role),
-        AccessRole::Read | AccessRole::Comment => granted.min(Some(claims.role)),
-        _ => granted,
-    }
-}
-
 fn require_at_least(role: AccessRole, needed: AccessRole) -> Result<(), AccessDenied> {
     if role >= needed { Ok(()) } else { Err(AccessDenied::Role(needed)) }
-}
-
-/// Returns the current time as a Unix timestamp in seconds.
-pub fn now_secs() -> u64 {
-    now_ms() / 1_000
 }

@@ -10,10 +10,11 @@ use std::collections::BTreeSet;
 pub use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::{Budget, TeamMember};
-use serde::de::{Deserialize, DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
-use shared::names::DEFAULT_WORKSPACE;
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
 use super::Holder;
 use super::scope::Pattern;
@@ -51,11 +52,35 @@ pub struct Claims {
     pub pass: Option<String>,
     /// The administrators who may be using the member's session, because they recovered the account.
     pub sponsors: BTreeSet<String>,
+    /// The ids of the member's groups.
+    pub groups: BTreeSet<String>,
+    /// The limits of a member's personal token.
+    pub token: Option<TokenLimits>,
     /// The client's address, for the audit log.
     pub from: String,
     /// The budget that the caller uses, and the id of its holder. A share link uses its creator's budget.
     /// Application tokens have none.
     pub budget: Option<(String, Budget)>,
+}
+
+/// The limits of a personal token.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenLimits {
+    /// What the owner calls the token. Its edits appear under this name, after the owner's.
+    pub name: String,
+    /// The highest role that it has for any document.
+    pub role: AccessRole,
+    /// The only documents that it can open. Empty means all that its owner can.
+    pub documents: Vec<String>,
+    /// The id of the session in which it was created.
+    pub session: String,
+}
+
+impl TokenLimits {
+    /// Returns true if the token is not limited to other documents.
+    pub fn covers(&self, document: &DocumentId) -> bool {
+        self.documents.is_empty() || self.documents.iter().any(|id| id == document.as_str())
+    }
 }
 
 /// Reasons for rejecting a token. The error messages never include the token itself.
@@ -99,9 +124,9 @@ pub enum TokenValidationError {
 impl Claims {
     /// Returns the permissions granted to everyone when tokens are not required.
     pub fn unrestricted() -> Claims {
-        let (identity, expires, link, pass, sponsors, from, budget) = Default::default();
+        let (identity, expires, link, pass, sponsors, groups, token, from, budget) = Default::default();
         let (scope, role) = (TokenScope::Everything, AccessRole::Admin);
-        Claims { scope, role, identity, expires, link, pass, sponsors, from, budget }
+        Claims { scope, role, identity, expires, link, pass, sponsors, groups, token, from, budget }
     }
 
     /// Returns these claims with a member's current name and permissions.
@@ -113,12 +138,18 @@ impl Claims {
         // credential, so default to an empty one.
         let pass = Some(self.pass.unwrap_or_default());
         let budget = Some((member.id.clone(), member.budget));
-        Claims { scope, role: member.role, identity, link: None, pass, budget, ..self }
+        let groups = member.groups.clone();
+        Claims { scope, role: member.role, identity, link: None, pass, groups, token: None, budget, ..self }
     }
 
     /// The member id, if this is a member's token.
     pub fn member(&self) -> Option<&str> {
         self.pass.as_ref().and(self.identity.as_ref()?.id.as_deref())
+    }
+
+    /// The member id, unless this is one of their personal tokens.
+    pub fn signed_in_member(&self) -> Option<&str> {
+        self.member().filter(|_| self.token.is_none())
     }
 
     /// Parses the claims of a token with a verified signature.
@@ -181,6 +212,16 @@ impl Claims {
         }
     }
 
+    /// Combines the role that sharing settings grant with the role in the caller's token.
+    pub(super) fn cap_role(&self, granted: Option<AccessRole>) -> Option<AccessRole> {
+        match self.role {
+            role if self.token.is_some() => granted.min(Some(role)),
+            role if role == AccessRole::Admin || self.scope == TokenScope::Everything => Some(role),
+            AccessRole::Read | AccessRole::Comment => granted.min(Some(self.role)),
+            _ => granted,
+        }
+    }
+
     /// Returns true for an administrator of the whole service.
     pub fn is_global_admin(&self) -> bool {
         self.scope == TokenScope::Everything && self.role == AccessRole::Admin
@@ -189,6 +230,11 @@ impl Claims {
     /// The author of edits made with these claims.
     pub fn author(&self) -> Author {
         let Identity { name, id } = self.identity.clone().unwrap_or_default();
+        // Reverting the edits of an agent must not revert those of its owner.
+        let id = match (id, self.token.as_ref().and(self.pass.as_ref())) {
+            (Some(member), Some(token)) => Some(format!("{member}.{token}")),
+            (id, _) => id,
+        };
         Author { id, link: self.link.clone(), name }
     }
 

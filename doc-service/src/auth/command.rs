@@ -6,9 +6,9 @@ use clap::{ArgGroup, Args};
 use shared::names::DocumentId;
 use url::Url;
 
-use super::authorizer::now_secs;
 use super::claims::{Claims, Identity, TokenScope, is_valid_user};
 use super::keys::Keys;
+use super::lifetime::now_secs;
 use super::scope::Pattern;
 use super::{AccessRole, address, lifetime};
 

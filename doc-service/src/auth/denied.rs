@@ -24,6 +24,12 @@ pub enum AccessDenied {
     /// used by content that has no metadata, and that content would become part of the workspace.
     #[error("a workspace token cannot choose document ids: omit the id to have one generated")]
     ChosenId,
+    /// The service has no members.
+    #[error("member accounts require a secret: start the service with --secret-file")]
+    NoTeam,
+    /// An invitation was used where members must sign in at the identity provider.
+    #[error("this server requires single sign-on: sign in with a browser, then choose “Add another device”")]
+    SingleSignOnRequired,
     /// The caller's request budget is used up.
     #[error("too many requests, try again later")]
     RateLimited,
@@ -39,6 +45,8 @@ impl AccessDenied {
             AccessDenied::Token(error) => token_code(error),
             AccessDenied::OutOfScope => ErrorCode::NoAccess,
             AccessDenied::Role(_) | AccessDenied::ChosenId => ErrorCode::Forbidden,
+            AccessDenied::NoTeam => ErrorCode::NotConfigured,
+            AccessDenied::SingleSignOnRequired => ErrorCode::Conflict,
             AccessDenied::RateLimited => ErrorCode::RateLimited,
             AccessDenied::ClusterUnavailable(error) => cluster_error_code(error),
         }
@@ -66,9 +74,11 @@ impl From<AccessDenied> for CloseReason {
         let code = denied.code();
         match denied {
             AccessDenied::Token(_) => CloseReason::Unauthorized(code, denied.to_string()),
-            AccessDenied::OutOfScope | AccessDenied::Role(_) | AccessDenied::ChosenId => {
-                CloseReason::Forbidden(code, denied.to_string())
-            }
+            AccessDenied::OutOfScope
+            | AccessDenied::Role(_)
+            | AccessDenied::ChosenId
+            | AccessDenied::SingleSignOnRequired
+            | AccessDenied::NoTeam => CloseReason::Forbidden(code, denied.to_string()),
             AccessDenied::RateLimited => CloseReason::Unavailable(code, denied.to_string()),
             AccessDenied::ClusterUnavailable(error) => CloseReason::ClusterUnavailable(error.to_string()),
         }

@@ -7,7 +7,7 @@ use rustidocs_document::users::member::MemberState;
 use rustidocs_runtime::rng::{random_id, random_u64};
 use serde::{Deserialize, Serialize};
 
-use super::authorizer::now_secs;
+use super::lifetime::now_secs;
 use super::members::Account;
 
 /// Lifetime of a confirmation code.
@@ -111,6 +111,7 @@ impl Account {
         if !self.subject_sponsors.is_subset(admins) {
             self.subject = None;
             self.issuer = None;
+            self.provider = Default::default();
             self.subject_sponsors.clear();
         }
     }

@@ -48,14 +48,14 @@ impl Folders {
         self.0.iter().filter(move |(_, folder)| is_in_folder(&folder.path, path))
     }
 
-    /// Returns the highest role that these folders grant to a member, or to anyone else in the workspace.
-    pub fn granted_role(&self, ids: &[String], member: Option<&str>) -> Option<AccessRole> {
-        ids.iter().filter_map(|id| self.0.get(id)?.sharing.role_of(member)).max()
+    /// Returns the highest role that these folders grant to the caller.
+    pub fn granted_role(&self, ids: &[String], claims: &Claims) -> Option<AccessRole> {
+        ids.iter().filter_map(|id| claims.granted_role(&self.0.get(id)?.sharing)).max()
     }
 
     /// Returns the caller's role in a folder, including the roles that it inherits.
     pub fn role(&self, claims: &Claims, path: &str) -> Option<AccessRole> {
-        super::authorizer::cap_role(claims, self.granted_role(&self.containing(path), claims.member()))
+        claims.cap_role(self.granted_role(&self.containing(path), claims))
     }
 
     /// Returns the folders that a document inherits from if the caller puts it in this folder. Without

@@ -1,5 +1,7 @@
 //! Parses human-readable token and link lifetimes.
 
+use rustidocs_runtime::time::now_ms;
+
 /// Maximum lifetime, in seconds: ten years.
 const SECONDS_MAX: u64 = 10 * 366 * 24 * 3_600;
 
@@ -17,6 +19,11 @@ pub struct LifetimeError;
 pub fn parse_seconds(text: &str) -> Result<u64, LifetimeError> {
     let seconds = humantime::parse_duration(text).ok().map(|time| time.as_secs());
     seconds.filter(|seconds| (1..=SECONDS_MAX).contains(seconds)).ok_or(LifetimeError)
+}
+
+/// Returns the current time as a Unix timestamp in seconds.
+pub fn now_secs() -> u64 {
+    now_ms() / 1_000
 }
 
 #[cfg(test)]

@@ -38,7 +38,8 @@ pub struct ShareLink {
     /// administrators.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub sponsors: BTreeSet<String>,
-    /// The parent link that was used to create this link. A link never grants more access than its parent.
+    /// The parent link that was used to create this link, which earlier versions allowed. A link never grants
+    /// more access than its parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_link: Option<String>,
     /// Changes whenever the role is lowered, which revokes the old version.
@@ -65,7 +66,7 @@ impl ShareLink {
             expires,
             by_member: maker.member().map(str::to_owned),
             sponsors: maker.sponsors.clone(),
-            by_link: maker.link.clone(),
+            by_link: None,
             ..self
         }
     }

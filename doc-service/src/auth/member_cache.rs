@@ -54,9 +54,14 @@ impl MemberCache {
     /// Returns a field of the hash, or `None` if it must be read from the cluster. A field that is missing
     /// from the copy may have been added since.
     pub(super) fn field_during_outage(&self, name: &str, now: Instant) -> Option<Value> {
+        self.optional_field_during_outage(name, now).filter(|value| *value != Value::Null)
+    }
+
+    /// Like [`Self::field_during_outage`], but returns [`Value::Null`] for a field that the copy lacks.
+    pub(super) fn optional_field_during_outage(&self, name: &str, now: Instant) -> Option<Value> {
         let (snapshot, version) = (self.snapshot.lock(), self.version.load(Ordering::SeqCst));
         let is_usable = |it: &&Snapshot| it.is_shard_down && it.version == version && it.is_recent(now);
-        snapshot.as_ref().filter(is_usable)?.fields.get(name).cloned()
+        Some(snapshot.as_ref().filter(is_usable)?.fields.get(name).cloned().unwrap_or(Value::Null))
     }
 
     /// Stops using the copy until it has been refreshed.

@@ -1,15 +1,16 @@
 //! Team members, stored in the cluster hash `docs:members` (`docs/decisions/members.md`).
 //!
 //! The `ID` field stores a member, and each `ID/PASS` field stores one of that member's sessions or
-//! invitations. A token references both fields and is only valid while both exist. The hash contains no
-//! tokens or passwords. Each `folder:ID` field stores a shared folder.
+//! invitations. A token references both fields and is only valid while both exist. The hash contains none
+//! of these tokens. Each `folder:ID` field stores a shared folder, each `group-ID` field a group, and
+//! `policy:links` the link policy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rustidocs_document::api::Stored;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::users::member::{Budget, MemberState, TeamMember};
+use rustidocs_document::users::member::{Budget, Group, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::Instant;
@@ -21,10 +22,14 @@ use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX, SESSION_DAYS};
 use shared::resp::Value;
 
 use super::AccessRole;
-use super::authorizer::now_secs;
+use super::claims::TokenLimits;
 use super::email::EmailState;
 use super::folders::{self, Folders};
+use super::groups;
+use super::lifetime::now_secs;
+use super::link_policy::{self, LinkPolicy};
 use super::member_cache::MemberCache;
+use super::provider_state::ProviderState;
 use super::revocations::Revocations;
 use crate::runtime::outbox::cluster_error_code;
 
@@ -57,15 +62,15 @@ pub struct MemberCredential {
     /// administrator.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub sponsors: BTreeSet<String>,
-    /// For an invitation, the latest expiry of the resulting session, in Unix seconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub session_limit: Option<u64>,
     /// True for an invitation that was sent by email.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_mailed: bool,
     /// For a session, the address that the member signed in from.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub from: String,
+    /// The limits of a personal token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<TokenLimits>,
 }
 
 /// A member, including service-internal data.
@@ -82,14 +87,17 @@ pub struct Account {
     /// The sponsors of the address through which `subject` was linked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub subject_sponsors: BTreeSet<String>,
+    /// The state of the checks with the identity provider.
+    #[serde(default, skip_serializing_if = "ProviderState::is_empty")]
+    pub provider: ProviderState,
     /// The origin of the member's address.
     #[serde(default, skip_serializing_if = "EmailState::is_empty")]
     pub email: EmailState,
     /// The administrator who created the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_by: Option<String>,
-    /// Changes whenever the member's role is lowered, they are suspended or their email address is replaced,
-    /// which revokes the old version.
+    /// Changes whenever the member's role is lowered, they are suspended, they leave a group or their email
+    /// address is replaced, which revokes the old version.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub version: String,
     /// Credentials by id.
@@ -104,6 +112,10 @@ pub struct Team {
     pub accounts: BTreeMap<String, Account>,
     /// The shared folders.
     pub folders: Folders,
+    /// The groups by id.
+    pub groups: BTreeMap<String, Group>,
+    /// The rules for share links.
+    pub link_policy: LinkPolicy,
 }
 
 /// Reasons why a member update fails.
@@ -112,6 +124,9 @@ pub enum MemberError {
     /// The member does not exist or was removed.
     #[error("member not found")]
     Unknown,
+    /// The group does not exist.
+    #[error("group not found")]
+    UnknownGroup,
     /// The change conflicts with the team's current state. Contains the reason.
     #[error("{1}")]
     Conflict(ErrorCode, String),
@@ -125,6 +140,7 @@ impl MemberError {
     pub fn code(&self) -> ErrorCode {
         match self {
             MemberError::Unknown => ErrorCode::NoMember,
+            MemberError::UnknownGroup => ErrorCode::NotFound,
             MemberError::Conflict(code, _) => code.clone(),
             MemberError::Cluster(error) => cluster_error_code(error),
         }
@@ -158,6 +174,19 @@ impl Members {
         id: &str,
         pass: &str,
     ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
+        let revocations = self.revocations.count();
+        match self.read_member(id, pass).await? {
+            // The version that was read may have been replaced a moment later.
+            None if self.revocations.count() != revocations => self.read_member(id, pass).await,
+            found => Ok(found),
+        }
+    }
+
+    async fn read_member(
+        &self,
+        id: &str,
+        pass: &str,
+    ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
         let credential = format!("{id}/{pass}");
         let cached = |name: &str| self.cache.field_during_outage(name, Instant::now());
         let account = cached(id);
@@ -173,7 +202,8 @@ impl Members {
         }
         let Some([account, pass]) = found.elements() else { return Ok(None) };
         let account = read::<Account>(account).filter(|it| !self.revocations.contains(&it.version_id()));
-        let member = account.map(|it| it.member).filter(TeamMember::has_access);
+        let member =
+            account.filter(|it| !it.provider.is_rejected).map(|it| it.member).filter(TeamMember::has_access);
         Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
     }
 
@@ -198,6 +228,21 @@ impl Members {
         Ok(folders)
     }
 
+    /// Reads the rules for share links.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the cluster request fails.
+    pub async fn link_policy(&self) -> Result<LinkPolicy, ClientError> {
+        let stored = match self.cache.optional_field_during_outage(link_policy::FIELD, Instant::now()) {
+            Some(stored) => stored,
+            None => self.client.call(Command::new("HGET").key(MEMBERS_KEY).arg(link_policy::FIELD)).await?,
+        };
+        let mut policy = LinkPolicy::parse(stored.as_bytes());
+        policy.revoke(&self.revocations);
+        Ok(policy)
+    }
+
     /// Updates the team atomically across all services. `change` may be called several times. Also records
     /// new revocations, and reapplies any that the cluster has lost.
     ///
@@ -218,6 +263,7 @@ impl Members {
                 team.revoke(&self.revocations);
                 result = change(&mut team);
                 team.revoke_orphaned_credentials();
+                team.end_stale_memberships();
                 revoked = valid.difference(&team.valid_ids()).cloned().collect();
                 let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
                 let gone = old
@@ -241,10 +287,12 @@ impl Members {
 }
 
 impl Team {
-    /// Reapplies revocations. A member whose account is outdated is suspended, and loses an email address
-    /// that may have been replaced.
+    /// Reapplies revocations. A member whose account is outdated is suspended, and loses their groups and an
+    /// email address that may have been replaced.
     pub fn revoke(&mut self, revoked: &Revocations) {
         self.folders.revoke(revoked);
+        self.link_policy.revoke(revoked);
+        self.groups.retain(|id, _| !revoked.contains(id));
         for (id, account) in &mut self.accounts {
             account.passes.retain(|id, _| !revoked.contains(id));
             if revoked.contains(id) {
@@ -253,14 +301,17 @@ impl Team {
                 (account.member.suspended, account.version) = (true, random_id());
                 account.member.email.take_if(|_| account.subject.is_none());
                 account.email.pending = None;
+                account.member.groups.clear();
             }
         }
     }
 
-    /// Returns the ids that grant access: members, their credentials, and the versions of members and
-    /// folders.
+    /// Returns the ids that grant access: groups, members, their credentials, and the versions of members,
+    /// folders and the link policy.
     fn valid_ids(&self) -> BTreeSet<String> {
         let mut ids: BTreeSet<_> = self.folders.0.values().map(|it| it.version.clone()).collect();
+        ids.insert(self.link_policy.version_id());
+        ids.extend(self.groups.keys().cloned());
         for (id, account) in self.accounts.iter().filter(|(_, it)| it.member.state != MemberState::Removed) {
             ids.extend(account.passes.keys().cloned().chain([id.clone(), account.version_id()]));
         }
@@ -286,7 +337,17 @@ impl Team {
         let folders = fields.clone().filter_map(|(field, json)| {
             Some((field.strip_prefix(folders::PREFIX)?.to_owned(), serde_json::from_slice(json).ok()?))
         });
-        let mut team = Team { accounts: accounts.collect(), folders: Folders(folders.collect()) };
+        let groups = fields.clone().filter(|(field, _)| field.starts_with(groups::PREFIX));
+        let groups =
+            groups.filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
+        let policy = fields.clone().find(|(field, _)| *field == link_policy::FIELD).map(|(_, json)| json);
+        let link_policy = LinkPolicy::parse(policy);
+        let mut team = Team {
+            accounts: accounts.collect(),
+            folders: Folders(folders.collect()),
+            groups: groups.collect(),
+            link_policy,
+        };
         for ((id, pass), json) in fields.filter_map(|(field, json)| Some((field.split_once('/')?, json))) {
             if let Some((account, read)) = team.accounts.get_mut(id).zip(serde_json::from_slice(json).ok()) {
                 account.passes.insert(pass.to_owned(), read);
@@ -300,6 +361,10 @@ impl Team {
         let folders = self.folders.0.iter();
         let mut fields: BTreeMap<_, _> =
             folders.map(|(id, it)| (format!("{}{id}", folders::PREFIX), json!(it).to_string())).collect();
+        fields.extend(self.groups.iter().map(|(id, group)| (id.clone(), json!(group).to_string())));
+        if !self.link_policy.version.is_empty() {
+            fields.insert(link_policy::FIELD.to_owned(), json!(self.link_policy).to_string());
+        }
         for (id, account) in &self.accounts {
             fields.insert(id.clone(), json!(account).to_string());
             fields.extend(
@@ -395,12 +460,14 @@ impl Team {
             created: now_secs(),
             suspended: false,
             budget: Budget::DEFAULT,
+            groups: BTreeSet::new(),
         };
         Ok(self.accounts.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
             issuer: None,
             subject_sponsors: BTreeSet::new(),
+            provider: ProviderState::default(),
             email: EmailState::default(),
             added_by: None,
             version: String::new(),
@@ -429,14 +496,18 @@ impl Account {
 
     /// Adds a credential. Returns the member and the credential id.
     pub fn issue(&mut self, pass: MemberCredential) -> (TeamMember, String, MemberCredential) {
-        if self.passes.len() >= MEMBER_PASSES_MAX {
-            let first = self.passes.iter().min_by_key(|(_, pass)| pass.expires).map(|(id, _)| id.clone());
+        // Personal tokens have their own limit, and never make room for anything.
+        let others = self.passes.iter().filter(|(_, other)| other.token.is_none());
+        if pass.token.is_none() && others.clone().count() >= MEMBER_PASSES_MAX {
+            let first = others.min_by_key(|(_, pass)| pass.expires).map(|(id, _)| id.clone());
             self.passes.retain(|id, _| Some(id) != first.as_ref());
         }
         if !pass.is_invitation && self.member.state == MemberState::Invited {
             self.member.state = MemberState::Active;
             self.email.confirm();
         }
+        // A new session means that the provider or an administrator has vouched for the member.
+        self.provider.is_rejected &= !pass.is_session();
         let id = random_id();
         self.passes.insert(id.clone(), pass.clone());
         (self.member.clone(), id, pass)
@@ -455,8 +526,7 @@ impl Account {
     ) -> Result<(TeamMember, String, MemberCredential), MemberError> {
         let invitation = self.passes.remove(id).filter(|pass| pass.is_invitation && pass.is_valid());
         let invitation = invitation.filter(|_| self.member.has_access());
-        let MemberCredential { by, mut sponsors, session_limit, .. } =
-            invitation.ok_or(MemberError::Unknown)?;
+        let MemberCredential { by, mut sponsors, .. } = invitation.ok_or(MemberError::Unknown)?;
         if by.as_ref() != Some(&self.member.id) {
             self.passes.clear();
             self.email.pending = None;
@@ -464,14 +534,13 @@ impl Account {
             let is_from_creator = self.member.state == MemberState::Invited && by == self.added_by;
             sponsors.extend(by.filter(|_| !is_from_creator));
         }
-        let session = MemberCredential::session(from);
-        let expires = session.expires.into_iter().chain(session_limit).min();
-        Ok(self.issue(MemberCredential { sponsors, expires, ..session }))
+        Ok(self.issue(MemberCredential { sponsors, ..MemberCredential::session(from) }))
     }
 
     /// Permanently revokes all of the member's permissions.
     pub fn remove(&mut self) {
         self.member.state = MemberState::Removed;
+        self.provider = ProviderState::default();
         self.passes.clear();
     }
 }
@@ -489,6 +558,11 @@ impl MemberCredential {
     /// Creates a session for a user at this address.
     pub fn session(from: &str) -> MemberCredential {
         MemberCredential { from: from.to_owned(), ..MemberCredential::valid_for_days(SESSION_DAYS, false) }
+    }
+
+    /// Returns true unless this is an invitation or a personal token.
+    pub fn is_session(&self) -> bool {
+        !self.is_invitation && self.token.is_none()
     }
 
     /// Returns true unless the credential has expired.

@@ -5,14 +5,17 @@
 //!
 //! # Layout
 //!
-//! - [`authorizer`]: decides which actions a user can perform on a document. `denied`: why not.
+//! - `actions`: the permission check, and the role that each action needs. `denied`: why it can fail.
+//! - [`authorizer`]: identifies callers, and determines their roles.
 //! - [`claims`]: a token's permissions. [`scope`]: its document lists, prefixes and subdocuments.
 //! - [`keys`]: verifies and signs tokens; `signature` computes signatures. `public_key`: external issuers'
 //!   keys. [`jwks`]: the keys they publish.
-//! - [`links`]: share links, stored in the cluster. [`authorization`]: an open connection's access.
+//! - [`links`]: share links, stored in the cluster. [`link_policy`]: the rules for them.
+//! - [`authorization`]: an open connection's access.
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
-//! - [`email`]: confirming and changing an address.
-//! - [`folders`]: shared folders, whose documents inherit their permissions.
+//! - [`email`]: confirming and changing an address. [`personal_tokens`]: for members' scripts and agents.
+//! - `provider_checks`: keeps accounts in step with the identity provider. `provider_state`: their data.
+//! - [`folders`]: shared folders, whose documents inherit their permissions. [`groups`]: groups of members.
 //! - `member_cache`: a copy of the member list for when its shard is down.
 //! - [`revocations`]: keeps access revoked after a repair or a restore.
 //! - [`allowed_origins`]: allowed origins and hosts. [`quota`]: per-user concurrency limits. [`permits`]:
@@ -20,6 +23,7 @@
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the first user's link. [`address`]: link URLs.
 //!   [`lifetime`]: durations such as `7d`.
 
+mod actions;
 pub mod address;
 pub mod allowed_origins;
 pub mod audit;
@@ -31,13 +35,18 @@ mod denied;
 pub mod email;
 pub mod first_link;
 pub mod folders;
+pub mod groups;
 pub mod jwks;
 pub mod keys;
 pub mod lifetime;
+pub mod link_policy;
 pub mod links;
 mod member_cache;
 pub mod members;
 pub mod permits;
+pub mod personal_tokens;
+mod provider_checks;
+mod provider_state;
 mod public_key;
 pub mod quota;
 pub mod revocations;
@@ -46,6 +55,7 @@ pub(crate) mod settings;
 pub mod sign_in;
 mod signature;
 
+pub use actions::{Action, Resource};
 pub use authorization::Authorization;
 pub use authorizer::Auth;
 pub use claims::{AccessRole, Claims, Identity};

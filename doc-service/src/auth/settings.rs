@@ -8,7 +8,6 @@ use rustidocs_oidc::Provider;
 use crate::auth::allowed_origins::{self, AllowedOrigins};
 use crate::auth::jwks::{JwksSettings, JwksSource};
 use crate::auth::keys::AUDIENCE;
-use crate::auth::sign_in::OidcSettings;
 use crate::runtime::bad_settings::SettingsError;
 use crate::runtime::mail::MailSettings;
 
@@ -58,6 +57,9 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_domain: Vec<String>,
+    /// Let members sign in only through the provider. API clients and `rustidocs-server token` still work
+    #[arg(long, env = "RUSTIDOCS_OIDC_REQUIRED", requires = "oidc_issuer")]
+    pub oidc_required: bool,
     /// Trust addresses that this provider sends without email_verified. Only safe if users cannot choose
     /// their own address
     #[arg(long, env = "RUSTIDOCS_OIDC_TRUST_EMAIL", requires = "oidc_issuer")]
@@ -113,6 +115,17 @@ pub struct AuthSettings {
     pub allowed_origins: AllowedOrigins,
 }
 
+/// The identity provider settings, including which users can join through the provider.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OidcSettings {
+    /// The provider.
+    pub provider: Provider,
+    /// Lowercase email domains whose users can join without an invitation.
+    pub domains: Vec<String>,
+    /// True if members cannot sign in any other way.
+    pub is_required: bool,
+}
+
 impl AuthSettings {
     /// Validates the flags for a service listening on this address. `data` is the data directory, which holds
     /// the secret if tokens are required and no key is given.
@@ -150,6 +163,7 @@ impl AuthSettings {
                 .iter()
                 .map(|domain| domain.trim_start_matches('@').to_ascii_lowercase())
                 .collect(),
+            is_required: flags.oidc_required,
         });
         if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {
             secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));

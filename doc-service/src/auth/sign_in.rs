@@ -6,15 +6,15 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, Response};
 use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
-use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
+use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::error_code::ErrorCode;
 use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX, SIGN_IN_LINK_MINUTES};
 
-use super::authorizer::now_secs;
 use super::claims::{TokenValidationError, is_valid_user};
 use super::jwks::JwksSource;
+use super::lifetime::now_secs;
 use super::members::{Account, MemberCredential, MemberError, Team};
 use super::{AccessDenied, AccessRole, Auth, Claims};
 use crate::runtime::announce::PermissionChange;
@@ -22,15 +22,6 @@ use crate::runtime::fetch::{Failure, fetch};
 
 /// Timeout for one request to the identity provider.
 const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);
-
-/// The identity provider settings, including which users can join through the provider.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OidcSettings {
-    /// The provider.
-    pub provider: Provider,
-    /// Lowercase email domains whose users can join without an invitation.
-    pub domains: Vec<String>,
-}
 
 impl Account {
     /// Returns an invitation to send by email. A recent one is reused, so that a stranger who keeps
@@ -69,7 +60,8 @@ impl Auth {
         )
     }
 
-    /// Exchanges an invitation for a session. Returns the member and the session token.
+    /// Exchanges an invitation for a session. Returns the member and the session token. If single sign-on is
+    /// required, members can only use the invitations that they have created for another device.
     ///
     /// # Errors
     ///
@@ -77,6 +69,7 @@ impl Auth {
     pub async fn accept_invitation(
         &self,
         invitation: &str,
+        is_sso_required: bool,
         from: String,
     ) -> Result<(TeamMember, String), AccessDenied> {
         let claims = self
@@ -87,12 +80,21 @@ impl Auth {
         let exchange = |team: &mut Team| {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
-            account.redeem(claims.pass.as_deref().unwrap_or_default(), &from)
+            let id = claims.pass.as_deref().unwrap_or_default();
+            let is_for_device =
+                |pass: &MemberCredential| !pass.is_mailed && pass.by.as_deref() == claims.member();
+            if is_sso_required
+                && !(account.subject.is_some() && account.passes.get(id).is_some_and(is_for_device))
+            {
+                return Ok(None);
+            }
+            account.redeem(id, &from).map(Some)
         };
         let issued =
             if claims.is_ok() { self.members.update(exchange).await } else { Err(MemberError::Unknown) };
         match issued {
-            Ok(issued) => {
+            Ok(None) => Err(AccessDenied::SingleSignOnRequired),
+            Ok(Some(issued)) => {
                 let way = match issued.2.sponsors.is_empty() {
                     true => "invitation",
                     false => "account recovery by an administrator",
@@ -117,15 +119,20 @@ impl Auth {
     pub async fn sign_in_oidc(
         &self,
         person: &OidcUser,
+        refresh_token: Option<String>,
         domains: &[String],
         from: String,
     ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
-            let account = link_account(team, person, domains)?;
+            let id = link_account(team, person, domains)?.member.id.clone();
+            let change = team.follow_provider(&id, person);
+            let account = team.account(&id)?;
+            account.provider.start(refresh_token.clone());
             let sponsors = account.subject_sponsors.clone();
-            Ok(account.issue(MemberCredential { sponsors, ..MemberCredential::session(&from) }))
+            Ok((account.issue(MemberCredential { sponsors, ..MemberCredential::session(&from) }), change))
         };
-        let issued = self.members.update(issue).await?;
+        let (issued, change) = self.members.update(issue).await?;
+        self.announce_provider_changes(Vec::from_iter(change)).await;
         Ok(self.complete_sign_in(issued, from, "identity provider").await)
     }
 
@@ -158,6 +165,7 @@ fn link_account<'t>(
     }
     if account.subject.as_ref() != Some(&person.subject) || account.issuer.as_ref() != Some(&person.issuer) {
         account.subject_sponsors = account.email.sponsors.clone();
+        account.provider = Default::default();
     }
     (account.issuer, account.subject) = (Some(person.issuer.clone()), Some(person.subject.clone()));
     Ok(account)
@@ -237,7 +245,8 @@ mod tests {
 
     fn sign_in_at(issuer: &str, team: &mut Team, subject: &str, email: &str) -> Option<String> {
         let (issuer, subject, name) = (issuer.into(), subject.into(), Some("Ana".into()));
-        let person = OidcUser { issuer, subject, email: email.contains('@').then(|| email.into()), name };
+        let email = email.contains('@').then(|| email.into());
+        let person = OidcUser { issuer, subject, email, name, groups: None };
         Some(link_account(team, &person, &["team.example".into()]).ok()?.member.id.clone())
     }
 

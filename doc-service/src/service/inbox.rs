@@ -80,10 +80,15 @@ impl Service {
         }
     }
 
+    /// Returns true if members can only sign in through the identity provider.
+    pub fn is_sso_required(&self) -> bool {
+        self.oidc.as_ref().is_some_and(|settings| settings.is_required)
+    }
+
     /// Returns true if a member can request a sign-in link by email. Those who use the identity provider
     /// cannot, because only the provider knows whether they still have an account there.
     pub fn can_sign_in_by_mail(&self, account: &Account) -> bool {
-        let uses_provider = self.oidc.is_some() && account.subject.is_some();
+        let uses_provider = self.is_sso_required() || self.oidc.is_some() && account.subject.is_some();
         self.mail.is_some() && account.member.email.is_some() && account.member.has_access() && !uses_provider
     }
 

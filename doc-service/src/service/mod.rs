@@ -21,11 +21,11 @@ use rustidocs_runtime::time::{Instant, now_ms};
 use rustidocs_runtime::{rng, task};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
-pub use sharing::cannot_change_access;
+pub use sharing::{cannot_change_access, with_initial_access};
 
 use crate::auth::quota::Quotas;
 use crate::auth::revocations::sharing_id;
-use crate::auth::sign_in::OidcSettings;
+use crate::auth::settings::OidcSettings;
 use crate::auth::{Auth, Claims, Keys, PermitPool, PoolPermit};
 use crate::config::ServerSettings;
 use crate::room::Context;

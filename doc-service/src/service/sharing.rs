@@ -65,17 +65,28 @@ impl Service {
             .await
     }
 
+    /// Returns the shared folders that a document in this workspace can inherit from.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a cluster request fails.
+    pub async fn folders_for(&self, meta: &Meta) -> Result<Folders, CatalogError> {
+        if meta.folder.is_empty() || meta.workspace != DEFAULT_WORKSPACE || !self.auth.supports_links() {
+            return Ok(Folders::default());
+        }
+        Ok(self.auth.members.team().await?.folders)
+    }
+
     /// Returns a document as it would be in this folder, with the permissions that it would inherit.
     ///
     /// # Errors
     ///
     /// Fails if the name is invalid or a cluster request fails.
     pub async fn in_folder(&self, claims: &Claims, meta: Meta, name: &str) -> Result<Meta, CatalogError> {
-        let (folder, mut shared_folders) = (normalize_folder(name)?, Vec::new());
-        if !folder.is_empty() && meta.workspace == DEFAULT_WORKSPACE && self.auth.can_view_team(claims) {
-            shared_folders = self.auth.members.team().await?.folders.inherited_at(claims, &folder);
-        }
-        Ok(Meta { folder, shared_folders, ..meta })
+        let meta = Meta { folder: normalize_folder(name)?, ..meta };
+        let is_in_team = claims.member().is_some() || claims.is_global_admin();
+        let folders = if is_in_team { self.folders_for(&meta).await? } else { Folders::default() };
+        Ok(Meta { shared_folders: folders.inherited_at(claims, &meta.folder), ..meta })
     }
 
     /// Replaces a folder's sharing settings with the result of `change`, and returns the old and the new
@@ -263,6 +274,35 @@ impl Service {
     }
 }
 
+/// Returns a new document with its first permissions. A member's is private, apart from what it `inherits`
+/// from its folder. One without an owner only has the access of its shared folder, and is otherwise open to
+/// the workspace, where its creator could not reach a private one.
+///
+/// # Errors
+///
+/// Fails if the document would have no owner, and the caller cannot add to its shared folder.
+pub fn with_initial_access(
+    claims: &Claims,
+    meta: Meta,
+    folders: &Folders,
+    inherits: bool,
+) -> Result<Meta, CatalogError> {
+    let mut shared_folders = folders.inherited_at(claims, &meta.folder);
+    let sharing = match claims.member() {
+        Some(owner) => {
+            shared_folders.retain(|_| inherits);
+            Sharing { owner: owner.to_owned(), ..Sharing::default() }
+        }
+        None if folders.containing(&meta.folder).is_empty() => Sharing::open(),
+        None if shared_folders.is_empty() => {
+            let message = format!("this token cannot add documents to the shared folder {}", meta.folder);
+            return Err(CatalogError::Forbidden(ErrorCode::FolderAccess, message));
+        }
+        None => Sharing::default(),
+    };
+    Ok(Meta { sharing, shared_folders, ..meta })
+}
+
 /// Returns the error for an editor who tries to move a document into or out of a shared folder.
 pub fn cannot_change_access(title: &str) -> CatalogError {
     let message = format!("moving “{title}” would change who has access: ask its owner to move it");
@@ -271,8 +311,8 @@ pub fn cannot_change_access(title: &str) -> CatalogError {
 
 /// Returns true if the sharing settings let the caller manage a document, even if they were no administrator.
 fn manages(claims: &Claims, folders: &Folders, meta: &Meta) -> bool {
-    let inherited = folders.granted_role(&meta.shared_folders, claims.member());
-    meta.sharing.role_of(claims.member()).max(inherited) == Some(AccessRole::Admin)
+    let inherited = folders.granted_role(&meta.shared_folders, claims);
+    claims.granted_role(&meta.sharing).max(inherited) == Some(AccessRole::Admin)
 }
 
 fn require_manager(claims: &Claims, folders: &Folders, path: &str) -> Result<(), CatalogError> {

@@ -40,6 +40,7 @@ impl Service {
             never = self.track_budgets() => never,
             never = self.maintain_audit_log() => never,
             never = self.finder.run() => never,
+            never = or_pending(self.oidc.as_ref().map(|oidc| Box::pin(self.auth.check_with_provider(oidc)))) => never,
             never = or_pending(self.mail.as_ref().map(Mailer::run)) => never,
         }
     }

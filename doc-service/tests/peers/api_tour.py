@@ -113,7 +113,19 @@ def team(call):
     link = call("create_link", "plan", body={"role": "read"})["id"]
     call("update_link", "plan", link, body={"role": "write"})
     call("list_links", "plan")
+    call("list_all_links")
     call("revoke_link", "plan", link)
+    call("write_link_policy", body={"allowed": True, "max_days": 30})
+    call("read_link_policy")
+    token = call("create_token", ben, body={"name": "Script", "role": "read", "expires_in": "1d"}, token=as_ben)["id"]
+    call("list_tokens", ben)
+    call("revoke_token", ben, token)
+    group = call("create_group", body={"name": "Finance"})["id"]
+    call("rename_group", group, body={"name": "Accounting"})
+    call("add_group_member", group, ben)
+    call("list_groups")
+    call("remove_group_member", group, ben)
+    call("delete_group", group)
     call("share_folder", "Projects/2026", body={"owner": ana, "workspace": "read"})
     call("update_folder_sharing", "Projects/2026", body={"people": {ben: "read"}})
     call("list_folders")

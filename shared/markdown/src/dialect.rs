@@ -50,6 +50,13 @@ pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
     apply_dialect(source, parse_extended(source, false))
 }
 
+/// Returns true if a document has `%%comments%%` or HTML comments, which the preview does not show.
+pub fn has_comments(source: &str) -> bool {
+    let is_comment =
+        |(event, _): &SpannedEvent<'_>| matches!(event, Event::InlineHtml(html) if **html == *COMMENT);
+    masking::COMMENTS.iter().any(|(start, _)| source.contains(start)) && parse(source).iter().any(is_comment)
+}
+
 /// Splits alt text such as `Plan|300` or `Plan|300x200` into the description and the width in CSS pixels.
 pub fn split_image_width(alt: &str) -> (&str, Option<u16>) {
     let (alt_text, size) = alt.rsplit_once('|').unwrap_or_default();

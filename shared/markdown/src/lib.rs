@@ -37,7 +37,9 @@ mod repair;
 mod spans;
 mod tables;
 
-pub use dialect::{COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, parse, split_image_width};
+pub use dialect::{
+    COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, has_comments, parse, split_image_width,
+};
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
 pub use images::{

@@ -268,6 +268,7 @@ impl Comments {
     /// Updates the user's access level and the connection state.
     pub fn set_status(self: &Rc<Self>, status: &DocumentStatus) {
         let old = self.open.borrow_mut().as_mut().map(|it| std::mem::replace(&mut it.status, status.clone()));
+        self.hide_from_viewers();
         if old.as_ref().is_some_and(|old| old.connection != status.connection) {
             // A request on a dead connection would wait for its full timeout.
             self.requests.take().inspect(glib::JoinHandle::abort);
@@ -276,6 +277,26 @@ impl Comments {
         if old.is_some_and(|old| old.connection != status.connection || old.access != status.access) {
             self.refresh();
             self.sync();
+        }
+    }
+
+    /// Removes the threads and the button if the user cannot read comments. Their own unsent ones stay
+    /// visible.
+    fn hide_from_viewers(&self) {
+        let Some(store) = self.store() else { return };
+        let is_hidden = {
+            let Some(open) = &mut *self.open.borrow_mut() else { return };
+            let is_viewer = open.status.access.role < AccessRole::Comment;
+            if is_viewer && !open.threads.is_empty() {
+                open.threads.clear();
+                open.change_token.clear();
+                store.forget_threads(&open.id);
+            }
+            is_viewer && store.pending_commands(&open.id).is_empty() && !self.drafts.has_text()
+        };
+        self.button.set_visible(!is_hidden);
+        if is_hidden {
+            self.flap.set_reveal_flap(false);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use rustidocs_document::users::AccessRole;
 use rustidocs_editor::comments::ThreadList;
 
 use super::{Comments, DocumentThreads};
@@ -50,7 +51,10 @@ impl Comments {
     }
 
     async fn read(&self, store: &Rc<CommentStore>) {
-        let online = |open: &&DocumentThreads| open.status.connection == ConnectionStatus::Online;
+        let online = |open: &&DocumentThreads| {
+            open.status.connection == ConnectionStatus::Online
+                && open.status.access.role >= AccessRole::Comment
+        };
         let open =
             self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.change_token.clone()));
         let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };

@@ -13,7 +13,7 @@ use shared::names::DocumentId;
 use super::documents::DocumentPath;
 use super::{ApiState, EmptyQuery, HttpError, HttpResult};
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{Action, Claims, Resource};
 use crate::service::Service;
 
 /// Name of the member session cookie.
@@ -66,12 +66,12 @@ impl<Q: DeserializeOwned + Send> FromRequestParts<ApiState> for DocumentCaller<Q
     }
 }
 
-impl<Q: DeserializeOwned> FromRequestParts<ApiState> for GlobalAdmin<Q> {
+impl<Q: DeserializeOwned + Send> FromRequestParts<ApiState> for GlobalAdmin<Q> {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
         let Caller(service, claims, query) = Caller::from_request_parts(parts, state).await?;
-        service.auth.require_global_role(&claims, AccessRole::Admin)?;
+        service.auth.authorize(&claims, Action::Operate, Resource::Service).await?;
         Ok(GlobalAdmin(service, claims, query))
     }
 }

@@ -34,7 +34,7 @@ use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::close_gracefully;
 use crate::auth::authorization::PermissionWatcher;
 use crate::auth::authorizer::ListScope;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{Action, Claims, Resource};
 use crate::replica::Replicas;
 use crate::runtime::outbox::CloseReason;
 
@@ -156,7 +156,7 @@ impl Watcher {
         let auth = &self.replicas.service().auth;
         let claims = auth.authenticate(self.token.as_deref(), self.incoming.address()).await?;
         if let Some(id) = &self.document {
-            auth.require_role(&claims, id, AccessRole::Read).await?;
+            auth.authorize(&claims, Action::Read, Resource::Document(id)).await?;
         }
         Ok(claims)
     }

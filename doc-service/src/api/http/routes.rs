@@ -1,7 +1,7 @@
 //! The router (`docs/decisions/one-router.md`).
 //!
-//! A handler's `utoipa::path` attribute declares its method and path, and its extractor declares the role
-//! that it requires. This file registers each handler once, with its [`Policy`]. The same registration
+//! A handler's `utoipa::path` attribute declares its method and path, and its extractor declares the action
+//! that it performs. This file registers each handler once, with its [`Policy`]. The same registration
 //! produces the OpenAPI description.
 
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use super::documents::{
 use super::layers::policy::{self, Policy};
 use super::layers::{logging, origin};
 use super::operations::{health, help, openapi, webhooks};
-use super::team::{access, audit, email, inbox, links, members, session, sharing};
+use super::team::{access, all_links, audit, email, groups, inbox, links, members, session, sharing, tokens};
 use super::{ApiState, HttpError, changes, mcp, web_app, websocket};
 use crate::replica::Replicas;
 
@@ -158,6 +158,8 @@ fn sharing_routes() -> Routes {
         (routes!(access::to_document), DEFAULT),
         (routes!(links::list, links::create), DEFAULT),
         (routes!(links::change, links::revoke), DEFAULT),
+        (routes!(all_links::list), DEFAULT.slow()),
+        (routes!(all_links::read_policy, all_links::write_policy), DEFAULT),
         (routes!(sharing::share, sharing::update), DEFAULT),
         (routes!(inbox::request_access), DEFAULT),
         (routes!(sharing::list_folders), DEFAULT),
@@ -175,6 +177,11 @@ fn team_routes() -> Routes {
         (routes!(members::usage), DEFAULT),
         (routes!(email::change), DEFAULT),
         (routes!(email::confirm), DEFAULT),
+        (routes!(tokens::list, tokens::create), DEFAULT),
+        (routes!(tokens::revoke), DEFAULT),
+        (routes!(groups::list, groups::create), DEFAULT),
+        (routes!(groups::rename, groups::delete), DEFAULT),
+        (routes!(groups::add_member, groups::remove_member), DEFAULT),
         (routes!(session::list), DEFAULT),
         (routes!(session::end), DEFAULT),
         (routes!(session::ways, session::sign_in, session::sign_out), DEFAULT),

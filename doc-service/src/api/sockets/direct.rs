@@ -16,7 +16,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 
 use super::incoming::InboundLimiter;
-use crate::auth::AccessRole;
+use crate::auth::{AccessRole, Action};
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::DirectWriter;
 
@@ -106,7 +106,8 @@ pub(super) struct DirectWebSocket {
 impl DirectWriter for DirectWebSocket {
     fn try_send(&self, messages: &[Bytes]) -> bool {
         let bytes: usize = messages.iter().map(Bytes::len).sum();
-        if bytes > PART_BYTES_MAX || self.role.as_ref().is_some_and(|role| *role.borrow() < AccessRole::Write)
+        if bytes > PART_BYTES_MAX
+            || self.role.as_ref().is_some_and(|role| !Action::ReadHistory.is_allowed_for(*role.borrow()))
         {
             return false;
         }

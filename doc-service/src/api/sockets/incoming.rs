@@ -25,7 +25,7 @@ use tokio::sync::watch;
 
 use super::admission::Ticket;
 use super::direct::SharedSocket;
-use crate::auth::{AccessRole, Authorization, Claims, Holder, PermitPool, PoolPermit};
+use crate::auth::{AccessRole, Action, Authorization, Claims, Holder, PermitPool, PoolPermit};
 use crate::runtime::outbox::CloseReason;
 
 /// Timeout for receiving a large message, measured from when its permit is acquired. This is how long a
@@ -259,7 +259,7 @@ impl DocumentGrant {
     }
 
     fn can_write(&self) -> bool {
-        self.is_valid() && *self.role.borrow() >= AccessRole::Write
+        self.is_valid() && Action::Edit.is_allowed_for(*self.role.borrow())
     }
 }
 

@@ -18,7 +18,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 
 use super::incoming::InboundLimiter;
 use super::socket::{close_gracefully, read_error_reason};
-use crate::auth::{AccessRole, Authorization};
+use crate::auth::{Action, Authorization, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::messages::{self, ClientMessage, ClientRequest, Query};
 use crate::replica::calls::rebase::ClientView;
@@ -185,7 +185,8 @@ impl Client<'_> {
         // Past events can contain deleted content, so readers cannot ask for them.
         if !matches!(request, Ok(ClientRequest::Query(Query::Content | Query::Users))) {
             let auth = &self.replicas.service().auth;
-            let allowed = auth.require_role(self.authorization.claims(), document, AccessRole::Write).await;
+            let allowed =
+                auth.authorize(self.authorization.claims(), Action::Edit, Resource::Document(document)).await;
             allowed.map_err(CloseReason::from)?;
         }
         match request? {

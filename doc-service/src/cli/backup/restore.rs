@@ -94,7 +94,7 @@ impl ArchivedDocument {
 }
 
 impl Restorer {
-    /// Restores any members and shared folders that do not exist in this service.
+    /// Restores the members, groups, shared folders and link policy that do not exist in this service.
     async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
             Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
@@ -112,6 +112,12 @@ impl Restorer {
                 if team.folders.id_of(&folder.path).is_none() {
                     team.folders.0.entry(id.clone()).or_insert_with(|| folder.clone());
                 }
+            }
+            for (id, group) in &archived.groups {
+                team.groups.entry(id.clone()).or_insert_with(|| group.clone());
+            }
+            if team.link_policy.version.is_empty() {
+                team.link_policy = archived.link_policy.clone();
             }
             team.revoke(&self.replicas.service().auth.revocations);
             Ok(team.accounts.len() - known)

@@ -22,7 +22,7 @@ use super::call::{ApiTask, Body, CallOptions, Idempotency, ReadOp, WriteOp};
 use super::{ApiCall, Problem, commands};
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::members::Account;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{AccessRole, Action, Claims};
 use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
@@ -192,8 +192,9 @@ impl CommentContext<'_> {
                 continue;
             };
             let claims = Claims::unrestricted().with_member(member);
-            recipients
-                .extend(role_for_listed_document(&claims, meta, &team.folders).map(|_| (member, kind, None)));
+            if Action::ReadComments.is_allowed_for(role_for_listed_document(&claims, meta, &team.folders)) {
+                recipients.push((member, kind, None));
+            }
         }
         let (guest_name, text) = (by.author.name.as_deref(), action.text().unwrap_or_default());
         let event =
@@ -203,7 +204,7 @@ impl CommentContext<'_> {
 
     /// Removes deleted content from the anchors, unless the user can also read it in the history.
     async fn withhold_deleted_quotes(self, threads: &mut [Thread]) -> Result<(), Problem> {
-        if self.role < AccessRole::Write && !threads.is_empty() {
+        if !Action::ReadHistory.is_allowed_for(self.role) && !threads.is_empty() {
             let anchors = threads.iter().map(|thread| thread.anchor.clone()).collect();
             let anchors: Vec<CommentAnchor> = self.read(ReadOp::Quotes(anchors)).await?;
             threads.iter_mut().zip(anchors).for_each(|(thread, anchor)| thread.anchor = anchor);
@@ -258,7 +259,7 @@ impl CommentContext<'_> {
         self.replicas.call(self.id, ApiCall { task, options }).await.map(drop)
     }
 
-    /// Returns the mentioned members who can read the document.
+    /// Returns the mentioned members who can read the comments.
     async fn mentions(self, meta: &Meta, text: &str) -> Result<Vec<Author>, Problem> {
         if !text.contains('@') {
             return Ok(Vec::new());
@@ -267,8 +268,9 @@ impl CommentContext<'_> {
         let members =
             team.accounts.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
         let claims = members.map(|member| Claims::unrestricted().with_member(member));
-        let (readers, others): (Vec<_>, Vec<_>) =
-            claims.partition(|it| role_for_listed_document(it, meta, &team.folders).is_some());
+        let (readers, others): (Vec<_>, Vec<_>) = claims.partition(|it| {
+            Action::ReadComments.is_allowed_for(role_for_listed_document(it, meta, &team.folders))
+        });
         // Match all names, so `@Ana Souza` does not notify Ana when Ana Souza has no access.
         let everybody: Vec<Author> = readers.iter().chain(&others).map(Claims::author).collect();
         let may_read = |person: &Author| everybody[..readers.len()].contains(person);

@@ -217,10 +217,11 @@ impl DocumentFinder {
             let ids = mirror.with_current(|index| index.tags(tags::SHARED_FOLDER)).await?;
             let mut folders = self.folders(claims, ids.iter().collect()).await?.0;
             let mut access = Vec::from_iter(member.map(Tag::SharedWith));
+            access.extend(claims.groups.iter().map(|id| Tag::SharedWith(id)));
             if only_shared {
-                folders.retain(|_, it| member.is_some_and(|id| it.sharing.people.contains_key(id)));
+                folders.retain(|_, it| claims.named_role(&it.sharing).is_some());
             } else {
-                folders.retain(|_, it| it.sharing.role_of(member).is_some());
+                folders.retain(|_, it| claims.granted_role(&it.sharing).is_some());
                 access.extend(member.map(Tag::Owner).into_iter().chain([Tag::Everyone]));
             }
             access.extend(folders.keys().map(|id| Tag::SharedFolder(id)));
@@ -261,7 +262,8 @@ impl SearchCriteria {
     fn role_if_listed(&self, claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
         let is_shared_with = |me: &str| {
             let inherited = meta.shared_folders.iter().filter_map(|id| Some(&folders.0.get(id)?.sharing));
-            meta.sharing.owner != me && inherited.chain([&meta.sharing]).any(|it| it.people.contains_key(me))
+            meta.sharing.owner != me
+                && inherited.chain([&meta.sharing]).any(|it| claims.named_role(it).is_some())
         };
         let matches = (meta.workspace == self.workspace || meta.damaged)
             && self.folder.as_ref().is_none_or(|folder| is_in_folder(&meta.folder, folder))

@@ -16,11 +16,11 @@ use crate::support::tokens::token;
 const REQUIRED_ROLES: [(&str, &str); 4] = [
     (
         "read",
-        "copy_document draw_chart follow_events list_charts list_comments list_records list_references \
+        "copy_document draw_chart follow_events list_charts list_records list_references \
          list_roots list_tables mark_document_opened read_content read_data read_document \
          read_document_access read_excerpt read_picture read_values star_document unstar_document",
     ),
-    ("comment", "change_comments"),
+    ("comment", "change_comments list_comments"),
     (
         "write",
         "add_picture add_records convert_paste delete_records list_changes list_conflicts list_revisions \
@@ -132,13 +132,13 @@ fn access_is_checked_again_after_the_body_has_arrived() {
         ("PATCH ", json!({ "title": "Mine" })),
         ("POST /commands", json!({ "commands": [{ "do": "append", "text": "!" }] })),
         ("POST /comments", json!({ "do": "add", "find": "Monday", "text": "Sure?" })),
-        ("POST /links", json!({ "role": "admin" })),
+        ("POST /links", json!({ "role": "write" })),
         ("POST /pastes", json!("<b>bold</b>")),
         ("POST /pictures?name=a.txt", json!("text")),
         ("POST /revisions", json!({ "name": "Mine" })),
         ("PUT /content?as=text", json!("Friday")),
     ] {
-        let guest = admin.create_link(&id, json!({ "role": "admin" }));
+        let manager = admin.add_member("Ben", "admin");
         let (method, resource) = route.split_once(' ').unwrap();
         let body = body.to_string();
         let mut socket = TcpStream::connect(stage.address()).unwrap();
@@ -148,7 +148,7 @@ fn access_is_checked_again_after_the_body_has_arrived() {
              connection: close\r\nexpect: 100-continue\r\ncontent-type: application/json\r\n\
              content-length: {}\r\n\r\n",
             stage.address(),
-            guest.token,
+            manager.token,
             body.len()
         );
         socket.write_all(head.as_bytes()).unwrap();
@@ -157,7 +157,7 @@ fn access_is_checked_again_after_the_body_has_arrived() {
         socket.read_exact(&mut interim).unwrap();
         assert_eq!(&interim, b"HTTP/1.1 100 Continue\r\n\r\n", "{route}");
 
-        admin.request(&format!("DELETE /documents/{id}/links/{}", guest.id), Value::Null);
+        admin.request(&format!("DELETE /members/{}", manager.id), Value::Null);
         socket.write_all(body.as_bytes()).unwrap();
         let mut response = String::new();
         socket.read_to_string(&mut response).unwrap();

@@ -62,7 +62,7 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
     let refused = ana.try_request(&post(&id), json!({ "do": "accept", "thread": "day" }));
     assert_eq!((refused.status, refused.json()["code"].take()), (409, json!("words_changed")));
     assert_eq!(ana.read(&id), "Bring tea and cake on Moonday.");
-    assert_eq!(threads(&reader, &id, "state"), json!(["accepted", "open"]));
+    assert_eq!(threads(&guest, &id, "state"), json!(["accepted", "open"]));
 }
 
 #[test]

@@ -154,15 +154,14 @@ fn undelete_restores_owner_and_versions_but_not_share_links() {
     let (_stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Diary", "one");
-    let (named, guest) =
-        (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
+    let (named, guest) = (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "write" })));
     ana.append(&id, " two");
-    let cleo = root.add_member("Cleo", "write");
+    let [cleo, eve] = ["Cleo", "Eve"].map(|name| root.add_member(name, "write"));
     ana.request(
         &format!("PUT /documents/{id}/sharing"),
-        json!({ "owner": ana.id, "people": { &cleo.id: "read" } }),
+        json!({ "owner": ana.id, "people": { &cleo.id: "read", &eve.id: "admin" } }),
     );
-    guest.request(&format!("DELETE /documents/{id}"), NULL);
+    eve.request(&format!("DELETE /documents/{id}"), NULL);
     let status = |user: &TestUser, id: &str| user.try_request(&format!("GET /trash/{id}"), NULL).json();
     assert_eq!(status(&ana, &id), json!({ "title": "Diary", "can_restore": true }));
     assert_eq!(status(&cleo, &id), json!({ "title": "Diary", "can_restore": false }));

@@ -35,3 +35,18 @@ async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
     );
     assert_eq!(csv.lines().filter(|line| line.starts_with('"')).count(), actions("").len());
 }
+
+#[test]
+fn denials_are_recorded_but_cannot_flood_the_log() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));
+    let id = ana.create_text("Salaries", "text");
+    assert_eq!(eve.status(&format!("GET /documents/{id}"), Value::Null), 403);
+    let actions = |query: &str| root.list_field(&format!("/audit?user={}{query}", eve.id), "action");
+    wait::until("the denial is recorded", || actions(&format!("&document={id}")) == ["denied"]);
+
+    for number in 0..100 {
+        assert_eq!(eve.status(&format!("GET /documents/guess-{number}"), Value::Null), 403);
+    }
+    assert!(actions("").len() < 30, "{:?}", actions(""));
+}

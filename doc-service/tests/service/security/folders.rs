@@ -107,3 +107,20 @@ fn viewer_cannot_become_the_owner_of_a_folder() {
     ana.request("PATCH /folders/Work/sharing", json!({ "workspace": "read" }));
     assert_eq!(ana.status("PATCH /folders/Work/sharing", json!({ "owner": rita.id })), 409);
 }
+
+#[test]
+fn new_document_of_an_api_client_or_agent_has_only_its_folders_access() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
+    let issued = root.request("POST /members", json!({ "name": "Robot", "role": "write", "program": true }));
+    let mut client = root.clone();
+    client.token = issued["token"].as_str().unwrap().to_owned();
+    let client_id = issued["member"]["id"].as_str().unwrap();
+    ana.request("PUT /folders/HR", json!({ "owner": ana.id, "people": { client_id: "write" } }));
+
+    for creator in [&client, &ana.create_token(json!({ "role": "write" })), &root] {
+        let id = create_in(creator, "HR");
+        assert_eq!([ana.role(&id), ben.role(&id)], [json!("admin"), NULL]);
+    }
+    assert_eq!(ben.role(&create_in(&client, "")), NULL);
+}

@@ -462,7 +462,7 @@ async fn setup() -> (ServiceFixture, String) {
     }
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
     assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
-    let link = ask("POST", "/documents/notes/links", json!({ "role": "admin" })).json();
+    let link = ask("POST", "/documents/notes/links", json!({ "role": "write" })).json();
     let path = format!("/documents/notes/links/{}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &path, json!({})).status, 204);
     let revoked = link["address"].as_str().unwrap().split_once('#').unwrap().1.to_owned();

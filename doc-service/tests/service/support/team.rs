@@ -150,6 +150,16 @@ impl TestUser {
         TestUser { id: link["id"].as_str().unwrap().to_owned(), token, ..self.clone() }
     }
 
+    /// Creates a personal token that expires in a day, and returns a user who authenticates with it.
+    #[track_caller]
+    pub(crate) fn create_token(&self, mut limits: Value) -> TestUser {
+        limits["name"] = json!("Assistant");
+        limits["expires_in"] = json!("1d");
+        let issued = self.request(&format!("POST /members/{}/tokens", self.id), limits);
+        let [id, token] = ["id", "token"].map(|field| issued[field].as_str().unwrap().to_owned());
+        TestUser { id, token, ..self.clone() }
+    }
+
     pub(crate) async fn open(&self, id: &str) -> Ws {
         Ws::join(&self.address, &format!("{id}?saved=1&token={}", self.token)).await
     }

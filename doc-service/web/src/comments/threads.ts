@@ -40,7 +40,7 @@ export class Threads {
     private readonly me: Session,
     private readonly onChange: (isRefused?: boolean) => void,
   ) {
-    this.saved = cachedThreads().find(([id]) => id === info.id)?.[1] ?? []
+    this.saved = me.role === 'read' ? [] : (cachedThreads().find(([id]) => id === info.id)?.[1] ?? [])
     watch({ document: info.id }, () => this.sync().then(() => true))
     setInterval(() => {
       if (this.isStale || unsent().some(it => it.refusal === undefined)) void this.sync()
@@ -78,6 +78,7 @@ export class Threads {
   }
 
   private async read(): Promise<void> {
+    if (this.me.role === 'read') return
     this.isStale = !this.isUnauthorized
     if (this.isUnauthorized || (document.hidden && this.changeToken !== '')) return
     if (this.wantsAll) this.changeToken = ''

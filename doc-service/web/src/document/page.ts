@@ -4,6 +4,7 @@ import { access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isUnavailable, type RequestError, request } from '../api'
 import { watch } from '../changes'
+import { unsent } from '../comments/unsent'
 import type { Access, AccessRole } from '../generated/http'
 import { messages } from '../messages'
 import { deleteAfterDenial, loadCopy, OpenCopy } from '../offline/copies'
@@ -110,11 +111,14 @@ export async function showDocument(id: string): Promise<void> {
     setStored(NEW, null, 'sessionStorage')
     keyboard.setInitialFocus(title)
   }
-  // The document still works if this script fails to load.
-  void import('../comments/panel').then(
-    ({ Comments }) => share.before(new Comments(root, info, me, rights).button),
-    () => {},
-  )
+  // Viewers cannot read comments, but a former commenter must still see those that they could not send.
+  if (me.role !== 'read' || unsent().some(it => it.document === info.id)) {
+    // The document still works if this script fails to load.
+    void import('../comments/panel').then(
+      ({ Comments }) => share.before(new Comments(root, info, me, rights).button),
+      () => {},
+    )
+  }
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
   kind.open(root, info, me, copy)
 }

@@ -164,7 +164,6 @@ export const messages = {
   anybody: tr('Anyone'),
   roles: { read: tr('Viewer'), comment: tr('Commenter'), write: tr('Editor'), admin: tr('Manager (can share and delete)') },
   linkEnds: tr('Expires'),
-  ends: { '1d': tr('In 1 day'), '7d': tr('In 7 days'), '30d': tr('In 30 days'), '': tr('Never') },
   until: (day: string) => tr('Expires {day}', { day }),
   neverExpires: tr('Never expires'),
   nameInLink: tr('Recipient (optional)'),

@@ -1,6 +1,6 @@
 // Messages about versions, the trash, search and members.
 
-import { tr } from './gettext'
+import { tr, trn } from './gettext'
 
 export const team = {
   history: {
@@ -162,6 +162,41 @@ export const team = {
     removeQuestion: (name: string) => tr('Remove {name}?', { name }),
     removeHint: tr('They’ll lose access immediately, and their sharing links will stop working. Their documents will be kept.'),
     sharesHidden: tr('This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.'),
+    sharesHiddenText: tr('This document has hidden text. Anyone with access can read it.'),
+    inDays: (count: number) => trn('In {count} day', 'In {count} days', count),
+    never: tr('Never'),
+    groups: {
+      title: tr('Groups'),
+      create: tr('Create group'),
+      source: tr('Group at the identity provider (optional)'),
+      follows: (group: string) => tr('Follows “{group}” at the identity provider', { group }),
+      empty: tr('There are no groups.'),
+      noMembers: tr('No members'),
+      membersOf: (name: string) => tr('Members of {name}', { name }),
+      label: (name: string) => tr('{name} (group)', { name }),
+      rename: tr('Rename'),
+      renameOf: (name: string) => tr('Rename the group {name}', { name }),
+      delete: tr('Delete'),
+      deleteQuestion: (name: string) => tr('Delete the group {name}?', { name }),
+      deleteHint: tr('Its members will lose the access that they have through it.'),
+    },
+    guestLinks: {
+      title: tr('Guest links'),
+      allow: tr('Allow guest links'),
+      lifetime: tr('Links expire at the latest'),
+      hint: tr('These rules also apply to existing links.'),
+      empty: tr('There are no guest links.'),
+      forbidden: tr('An administrator has turned off guest links.'),
+    },
+    tokens: {
+      title: tr('Tokens'),
+      titleOf: (name: string) => tr('Tokens of {name}', { name }),
+      hint: tr('A token lets a script or an AI agent work on your behalf. It can’t share or delete documents.'),
+      create: tr('Create token'),
+      empty: tr('There are no tokens.'),
+      revokeOf: (name: string) => tr('Revoke the token {name}', { name }),
+      documents: (count: number) => trn('{count} document', '{count} documents', count),
+    },
     sharesDeleted: tr('Anyone with access can also read deleted content, because this document was created to keep it.'),
     newOwnerHint: tr('You’ll become the owner of those documents.'),
     everybody: tr('All members'),
@@ -197,6 +232,11 @@ export const team = {
       requested_access: tr('requested access'),
       added_webhook: tr('added a webhook'),
       removed_webhook: tr('removed a webhook'),
+      denied: tr('was denied access'),
+      created_token: tr('created a token'),
+      revoked_token: tr('revoked a token'),
+      changed_link_policy: tr('changed the rules for guest links'),
+      changed_group: tr('updated a group'),
       signed_in: tr('signed in'),
       sign_in_failed: tr('failed to sign in'),
       signed_out: tr('signed out'),

@@ -15,6 +15,23 @@ import { formatDay } from '../ui/time'
 import { readFolders } from './folders'
 import { userList } from './members'
 
+/** The roles of links and personal tokens, which can neither share nor delete. */
+export const LIMITED_ROLES = ['read', 'comment', 'write'] as const
+
+/** The lifetimes that a link can have, in days. The first is the default. */
+const LINK_DAYS = [7, 30, 1]
+
+/** Describes the role and the expiry of a link or a token. */
+export const roleAndExpiry = ({ role, expires }: Pick<ShareLink, 'role' | 'expires'>): string =>
+  `${messages.roles[role]} · ${expires == null ? messages.neverExpires : messages.until(formatDay(expires))}`
+
+/** Returns the options for a link's lifetime. */
+function lifetimeOptions(maxDays?: number | null): HTMLElement[] {
+  const option = (days: number): HTMLElement => h('option', { value: `${days}d` }, messages.team.inDays(days))
+  const longest = maxDays == null ? h('option', { value: '' }, messages.team.never) : option(maxDays)
+  return [...LINK_DAYS.filter(days => maxDays == null || days < maxDays).map(option), longest]
+}
+
 /** Opens the dialog. */
 export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = messages.shareTitle(info.title)
@@ -63,31 +80,23 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
 /** The form for a new link, and the list of all links. */
 class Links {
   readonly element: HTMLElement
-  readonly hiddenWarning = h('p', { class: 'hint warning', hidden: true }, messages.team.sharesHidden)
+  readonly hiddenWarning = h('p', { class: 'hint warning', hidden: true })
+  private readonly forbidden = h('p', { class: 'hint', hidden: true }, messages.team.guestLinks.forbidden)
+  private readonly form = h('div', { class: 'new-link' })
   private readonly path: string
   private readonly made = h('div', { role: 'status' })
   private readonly list = h('ul', { class: 'entries links', 'aria-label': messages.links })
   private readonly attempts = new RequestRunner()
-  private readonly role = h(
-    'select',
-    {},
-    ...(['read', 'comment', 'write', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
-  )
+  private readonly role = h('select', {}, ...LIMITED_ROLES.map(role => h('option', { value: role }, messages.roles[role])))
 
-  private readonly expires = h(
-    'select',
-    {},
-    ...(['7d', '30d', '1d', ''] as const).map(time => h('option', { value: time }, messages.ends[time])),
-  )
+  private readonly expires = h('select', {}, ...lifetimeOptions())
 
   private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: messages.anybody, autocomplete: 'off' })
 
   constructor(private readonly info: DocumentInfo) {
     this.path = `${documentPath(info.id)}/links`
-    this.element = h(
-      'div',
-      { class: 'sharing' },
-      h('h3', {}, messages.newGuestLink),
+    this.hiddenWarning.textContent = info.kind === 'sheet' ? messages.team.sharesHidden : messages.team.sharesHiddenText
+    this.form.append(
       h(
         'div',
         { class: 'fields' },
@@ -101,10 +110,9 @@ class Links {
         icon('link'),
         messages.makeLink,
       ),
-      this.made,
-      this.attempts.error,
-      this.list,
     )
+    const heading = h('h3', {}, messages.newGuestLink)
+    this.element = h('div', { class: 'sharing' }, heading, this.forbidden, this.form, this.made, this.attempts.error, this.list)
     void this.attempts.run(() => this.read())
   }
 
@@ -120,8 +128,11 @@ class Links {
   }
 
   private async read(): Promise<void> {
-    const { data: links, has_hidden } = await requestAll<LinkList>(this.path, { document: this.info.id })
+    const { data: links, has_hidden, policy } = await requestAll<LinkList>(this.path, { document: this.info.id })
     this.hiddenWarning.hidden = !has_hidden
+    this.forbidden.hidden = policy.allowed
+    this.form.hidden = !policy.allowed
+    if (policy.max_days != null) fill(this.expires, ...lifetimeOptions(policy.max_days))
     fill(this.list, ...links.map(link => this.row(link)))
   }
 
@@ -131,11 +142,6 @@ class Links {
       await request('DELETE', `${this.path}/${encodeURIComponent(link.id)}`, { document: this.info.id })
       await this.read()
     }
-    const end = link.expires == null ? messages.neverExpires : messages.until(formatDay(link.expires))
-    return entry(
-      name,
-      `${messages.roles[link.role]} · ${end}`,
-      this.attempts.button(messages.revoke, revoke, messages.revokeLinkOf(name)),
-    )
+    return entry(name, roleAndExpiry(link), this.attempts.button(messages.revoke, revoke, messages.revokeLinkOf(name)))
   }
 }

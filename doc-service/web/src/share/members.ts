@@ -1,9 +1,9 @@
-// The members who have access to a document or a folder.
+// The members and groups who have access to a document or a folder.
 
 import { request, WAIT_MS } from '../api'
-import type { AccessRole, Sharing, SharingChange, TeamMember } from '../generated/http'
+import type { AccessRole, Sharing, SharingChange } from '../generated/http'
 import { messages } from '../messages'
-import { readMembers } from '../team/members'
+import { readTeam, summary } from '../team/groups'
 import { h } from '../ui/dom'
 import { dropdown, entry, type Options, type RequestRunner, replaceRows } from '../ui/panel'
 
@@ -13,7 +13,10 @@ type Permission = AccessRole | 'none' | 'owner'
 
 const ROLES = Object.entries(messages.roles) as Options<AccessRole>
 
-const RIGHTS: Options<Permission> = [['none', labels.noAccess], ...ROLES, ['owner', labels.owns]]
+/** The choices for a group, or for all members. */
+const SHARED_RIGHTS: Options<Permission> = [['none', labels.noAccess], ...ROLES]
+
+const RIGHTS: Options<Permission> = [...SHARED_RIGHTS, ['owner', labels.owns]]
 
 /** A document or a folder. */
 interface Subject {
@@ -43,12 +46,22 @@ export function userList(
       await read()
     }
   const read = async (): Promise<void> => {
-    const [sharing, members] = await Promise.all([current(), readMembers()])
+    const [sharing, { members, groups }] = await Promise.all([current(), readTeam()])
     if (sharing === undefined) return
     const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
-    const [named, rest] = [others.filter(({ id }) => id in sharing.people), others.filter(({ id }) => !(id in sharing.people))]
-    const row = (name: string, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
-      entry(name, null, attempts.setting(name, rights, right, grant(id)))
+    const candidates = [
+      ...others.map(({ id, name }) => ({ id, name, facts: null, rights: RIGHTS })),
+      ...groups.map(group => ({
+        id: group.id,
+        name: labels.groups.label(group.name),
+        facts: summary(group, members),
+        rights: SHARED_RIGHTS,
+      })),
+    ]
+    const named = candidates.filter(({ id }) => id in sharing.people)
+    const rest = candidates.filter(({ id }) => !(id in sharing.people))
+    const row = (name: string, facts: string | null, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
+      entry(name, facts, attempts.setting(name, rights, right, grant(id)))
     replaceRows(
       list,
       entry(
@@ -56,8 +69,8 @@ export function userList(
         null,
         h('span', { class: 'quiet' }, labels.owns),
       ),
-      ...named.map(({ id, name }) => row(name, RIGHTS, sharing.people[id]!, id)),
-      row(labels.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
+      ...named.map(({ id, name, facts, rights }) => row(name, facts, rights, sharing.people[id]!, id)),
+      row(labels.everybody, null, SHARED_RIGHTS, sharing.workspace ?? 'none', null),
       rest.length > 0 && addPeopleRow(rest, attempts, (id, role) => grant(id)(role)),
     )
   }
@@ -65,16 +78,16 @@ export function userList(
   return list
 }
 
-/** Describes a new permission for a member, or for everyone. Other grants stay as they are. */
+/** Describes a new permission for a member, a group or everyone. Other grants stay as they are. */
 function changeOf(member: string | null, right: Permission): SharingChange {
   if (right === 'owner') return { owner: member }
   const role = right === 'none' ? null : right
   return member === null ? { workspace: role } : { people: { [member]: role } }
 }
 
-/** Creates the form for giving one of these members access. */
+/** Creates the form for giving one of these members or groups access. */
 function addPeopleRow(
-  members: TeamMember[],
+  members: { id: string; name: string }[],
   attempts: RequestRunner,
   grant: (member: string, role: AccessRole) => Promise<void>,
 ): HTMLElement {

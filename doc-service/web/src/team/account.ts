@@ -40,12 +40,16 @@ export async function showInvitation(invitation: string): Promise<void> {
   const isSwitch = current !== null && current.member !== sub
   const attempts = new RequestRunner()
   const join = attempts.button(isSwitch ? labels.switchAccount : labels.signIn, async () => {
-    await request('POST', '/session', { body: { invitation }, token: null }).catch((error: RequestError) => {
-      throw error.status === 401 ? new Error(labels.usedInvitation) : error
-    })
+    const needsProvider = await request('POST', '/session', { body: { invitation }, token: null }).then(
+      () => false,
+      (error: RequestError) => {
+        if (error.status === 409) return true
+        throw error.status === 401 ? new Error(labels.usedInvitation) : error
+      },
+    )
     // The offline copies may belong to another member.
     await (isSwitch ? clearLocalData() : deleteCopies())
-    location.assign(LIST_PATH)
+    location.assign(needsProvider ? `${ROOT}/oidc` : LIST_PATH)
   })
   const stay = isSwitch && h('button', { type: 'button', onclick: () => location.assign(LIST_PATH) }, labels.staySignedIn)
   const [title, hint] = isSwitch
@@ -167,6 +171,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     { label: labels.yourEmail, run: changeEmail },
     { label: labels.anotherDevice, run: addDevice },
     { label: labels.sessions, run: () => openSessions(member, name ?? '') },
+    { label: labels.tokens.title, run: async () => (await import('./tokens')).openTokens(member, name ?? '', true) },
     {
       label: labels.signOut,
       run: async () => {

@@ -7,9 +7,12 @@ import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
-import { entry, RequestRunner, replaceRows } from '../ui/panel'
+import { entry, RequestRunner, replaceRows, withLabel } from '../ui/panel'
 import { formatMinute } from '../ui/time'
 import { invitationFor, openSessions, promptForEmail, showCredential } from './account'
+import { openGroups } from './groups'
+import { openGuestLinks } from './guest-links'
+import { openTokens } from './tokens'
 
 const labels = messages.team
 
@@ -50,6 +53,7 @@ export function openMembers(self?: string): void {
       facts,
       state !== 'program' && attempts.button(labels.inviteAgain, invite, `${labels.inviteAgain}: ${name}`),
       state === 'active' && attempts.button(labels.sessions, () => openSessions(id, name), labels.sessionsOf(name)),
+      state === 'active' && attempts.button(labels.tokens.title, () => openTokens(id, name, false), labels.tokens.titleOf(name)),
       attempts.setting(`${labels.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } }).then(read)),
       address,
       limits,
@@ -70,7 +74,14 @@ export function openMembers(self?: string): void {
   invite.className = 'primary'
   openDialog(labels.members, [
     h('div', { class: 'inviting' }, withLabel(labels.name, name), withLabel(labels.email, email), withLabel(labels.role, role)),
-    h('div', { class: 'choices' }, invite, attempts.button(labels.addProgram, add(true))),
+    h(
+      'div',
+      { class: 'choices' },
+      invite,
+      attempts.button(labels.addProgram, add(true)),
+      attempts.button(labels.groups.title, openGroups),
+      attempts.button(labels.guestLinks.title, openGuestLinks),
+    ),
     made,
     attempts.error,
     list,
@@ -78,8 +89,6 @@ export function openMembers(self?: string): void {
   name.focus()
   void attempts.run(read)
 }
-
-const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
 
 /** Shows and changes the budget of the member at `path`. */
 async function openBudget(path: string, name: string, budget: Budget, done: () => Promise<void>): Promise<void> {

@@ -94,3 +94,6 @@ export function replaceRows(list: HTMLElement, ...rows: Child[]): void {
 /** Creates a row for a list with the `entries` class. */
 export const entry = (title: string, facts: Child, ...controls: Child[]): HTMLElement =>
   h('li', {}, h('div', {}, h('span', { class: 'who' }, title), h('span', { class: 'quiet' }, facts)), ...controls)
+
+/** Puts a label above a form control. */
+export const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)

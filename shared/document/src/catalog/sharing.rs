@@ -1,6 +1,6 @@
 //! The owner of a document or a folder, and the members with access to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -16,7 +16,7 @@ pub struct Sharing {
     pub owner: String,
     /// The role granted to everyone in the workspace, if any.
     pub workspace: Option<AccessRole>,
-    /// Other members' roles, by member id.
+    /// The roles of other members and of groups, by id.
     #[serde(default)]
     pub people: BTreeMap<String, AccessRole>,
 }
@@ -61,12 +61,18 @@ impl Sharing {
         self.owner = owner.to_owned();
     }
 
-    /// Returns the role of a member, or of anyone else in the workspace.
+    /// Returns the role of a member apart from their groups, or of anyone else in the workspace.
     pub fn role_of(&self, member: Option<&str>) -> Option<AccessRole> {
         match member {
             Some(id) if id == self.owner => Some(AccessRole::Admin),
             _ => member.and_then(|id| self.people.get(id).copied()).max(self.workspace),
         }
+    }
+
+    /// Returns the highest role that a member is granted by name, or through one of their `groups`.
+    pub fn named_role(&self, member: &str, groups: &BTreeSet<String>) -> Option<AccessRole> {
+        let ids = groups.iter().map(String::as_str).chain([member]);
+        ids.filter_map(|id| self.people.get(id).copied()).max()
     }
 
     /// Returns true if anyone has a lower role than with the `old` settings.

@@ -1,5 +1,7 @@
 //! Team members, their inboxes and the audit log, as returned by the service (`docs/using/sharing.md`).
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use shared::limits::PERSON_FILES_HELD_MAX;
 use utoipa::ToSchema;
@@ -33,6 +35,21 @@ pub struct TeamMember {
     #[serde(default)]
     #[schema(required = true)]
     pub budget: Budget,
+    /// The ids of the groups that the member belongs to.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub groups: BTreeSet<String>,
+}
+
+/// A named set of members, with which documents and folders can be shared.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Group {
+    /// Group id. Sharing settings accept it in place of a member id, except for the owner.
+    pub id: String,
+    /// Display name.
+    pub name: String,
+    /// If present, the members are those for whom the identity provider has this value in its `groups` claim.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider_group: Option<String>,
 }
 
 /// Limits for a member, together with the share links that they created. Each service enforces them
@@ -133,6 +150,31 @@ pub struct MemberSession {
     pub current: bool,
 }
 
+/// A token that a member has created for a script or an agent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PersonalToken {
+    /// Token id.
+    pub id: String,
+    /// The name that the token's edits appear under, after its owner's.
+    pub name: String,
+    /// The highest role that it has for any document.
+    pub role: AccessRole,
+    /// The ids of the only documents that it can open. Empty means all that its owner can open.
+    pub documents: Vec<String>,
+    /// When the token expires.
+    pub expires: Timestamp,
+}
+
+/// The team's rules for share links.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkRules {
+    /// False if no link works, and none can be created.
+    pub allowed: bool,
+    /// The number of days after its creation at which a link expires at the latest, or `null` for no limit.
+    pub max_days: Option<u32>,
+}
+
 /// A member's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -194,4 +236,9 @@ pub enum AuditAction {
     RequestedAccess,
     AddedWebhook,
     RemovedWebhook,
+    Denied,
+    CreatedToken,
+    RevokedToken,
+    ChangedLinkPolicy,
+    ChangedGroup,
 }

@@ -1,4 +1,4 @@
-//! `/documents/{id}/comments`: threads and suggestions, visible to anyone who can read the document.
+//! `/documents/{id}/comments`: threads and suggestions, which viewers cannot read.
 
 use axum::Json;
 use axum::response::IntoResponse;
@@ -7,7 +7,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::DocumentPath;
-use super::request::{Commenter, DocumentRequest, Reader};
+use super::request::{CommentReader, Commenter, DocumentRequest};
 use crate::api::http::query::{Paged, Switch};
 use crate::api::http::{HttpResult, RequestBody};
 use crate::replica::calls::comments::CommentContext;
@@ -38,7 +38,7 @@ pub(crate) struct ThreadsQuery {
 #[utoipa::path(get, path = "/documents/{id}/comments", tag = "comments", operation_id = "list_comments",
     params(DocumentPath, ThreadsQuery, PageQuery),
     responses((status = 200, description = "The comment threads.", body = ThreadList)))]
-pub(crate) async fn list(Reader(request, query): Reader<Paged<ThreadsQuery>>) -> HttpResult {
+pub(crate) async fn list(CommentReader(request, query): CommentReader<Paged<ThreadsQuery>>) -> HttpResult {
     let review = comment_context(&request);
     let (page, ThreadsQuery { known, places, name, key }) = query.split();
     let with_places = places != Some(Switch::Off);

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use super::request::Editor;
+use super::request::HistoryReader;
 use super::{DocumentPath, response};
 use crate::api::http::HttpResult;
 use crate::api::http::query::Paged;
@@ -27,7 +27,7 @@ pub(crate) struct ListQuery {
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery, PageQuery),
     responses((status = 200, description = "The list of conflicts.", body = ConflictList)))]
-pub(crate) async fn list(Editor(request, query): Editor<Paged<ListQuery>>) -> HttpResult {
+pub(crate) async fn list(HistoryReader(request, query): HistoryReader<Paged<ListQuery>>) -> HttpResult {
     let (page, ListQuery { locale }) = query.split();
     let page = page.within(request.id.as_str());
     request.read(ReadOp::Conflicts(page), locale.as_deref()).await.map(response)

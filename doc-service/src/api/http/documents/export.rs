@@ -15,7 +15,7 @@ use super::request::DocumentRequest;
 use super::text_files::run_with_permit;
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{Action, Claims, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::ApiCall;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp};
@@ -36,7 +36,7 @@ pub(super) async fn respond(
     let (format, response) = match body {
         Body::Json(json) => return Ok(Json(json).into_response()),
         Body::Content(format @ Format::Yjs, _, losses)
-            if service.auth.role(claims, id).await? < AccessRole::Write =>
+            if !Action::ReadHistory.is_allowed_for(service.auth.role(claims, id).await?) =>
         {
             // A replica retains deleted text for undo, so the state is read from the room.
             let permit = service.acquire_work_permit(claims).await?;
@@ -88,8 +88,10 @@ async fn render(
     let mut text = TextExport::new(&meta.title, source);
     text.line_endings.clone_from(&meta.line_endings);
     if format == Format::Docx && is_current {
-        let comments = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
-        text.threads = comments.all_threads().await?;
+        let role = service.auth.role(claims, id).await?;
+        if Action::ReadComments.is_allowed_for(role) {
+            text.threads = CommentContext { replicas, id, claims, role }.all_threads().await?;
+        }
     }
     text.url = Some(substitute_urls("{HTTP}", &parts.headers, service.is_encrypted) + &id.web_app_path());
     let embeds;
@@ -113,7 +115,9 @@ async fn render(
 /// Reads a range. A missing spreadsheet is indistinguishable from one that the caller cannot read.
 async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: ApiCall) -> Option<Excerpt> {
     let id = id.parse().ok()?;
-    replicas.service().auth.require_role(claims, &id, AccessRole::Read).await.ok()?;
+    let auth = &replicas.service().auth;
+    auth.authorize(claims, Action::Read, Resource::Document(&id)).await.ok()?;
+    auth.audit.record_opening(claims, &id, "live range").await;
     let Body::Json(answer) = replicas.call(&id, call).await.ok()?.body else { return None };
     serde_json::from_value(answer).ok()
 }

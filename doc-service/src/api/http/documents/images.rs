@@ -15,10 +15,10 @@ use shared::names::path_segment;
 use utoipa::{IntoParams, ToSchema};
 
 use super::DocumentPath;
-use super::request::{DocumentRequest, Editor, Manager, Reader};
+use super::request::{Deleter, DocumentRequest, Editor, Reader};
 use super::upload::Binary;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{Action, Claims};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -113,7 +113,7 @@ pub(super) async fn load(
     name: &str,
 ) -> HttpResult<Option<Bytes>> {
     let bytes = image_store(service)?.image(meta, name).await?;
-    if bytes.is_none() || service.auth.role(claims, &meta.id).await? >= AccessRole::Write {
+    if bytes.is_none() || Action::ReadHistory.is_allowed_for(service.auth.role(claims, &meta.id).await?) {
         return Ok(bytes);
     }
     let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
@@ -133,7 +133,7 @@ pub(super) async fn load(
 /// Requires the `admin` role, because the history cannot undo this.
 #[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
     params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
-pub(crate) async fn delete(Manager(request, _): Manager, path: PathParam<ImagePath>) -> HttpResult {
+pub(crate) async fn delete(Deleter(request, _): Deleter, path: PathParam<ImagePath>) -> HttpResult {
     let Path(ImagePath { name }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
     image_store(service)?.delete_image(&service.info(id).await?, name).await?;

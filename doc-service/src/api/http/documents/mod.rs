@@ -41,18 +41,18 @@ use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use self::request::{DocumentRequest, Editor, Manager, Reader};
+use self::request::{Deleter, DocumentRequest, Editor, Reader};
 use super::layers::conditions::etag;
 use super::{Caller, HttpError, HttpResult, PathParam, RequestBody};
 use crate::api::http::patch;
 use crate::api::http::query::Paged;
 use crate::auth::authorizer::ListScope;
 use crate::auth::claims::TokenScope;
-use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::auth::{AccessRole, Action, Claims, Resource};
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::{CallResponse, initial_state};
 use crate::room::save::initial_content::InitialContent;
-use crate::service::{Service, cannot_change_access};
+use crate::service::{Service, cannot_change_access, with_initial_access};
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search, normalize_folder};
 use crate::store::paging::PageQuery;
 use crate::store::search::SearchCriteria;
@@ -169,9 +169,9 @@ pub async fn create(
         _ => return Err(HttpError::bad_request("the format must be text, markdown, html or json")),
     };
     new.workspace = service.auth.authorize_create(&claims, new.id.as_deref(), new.workspace).await?;
-    let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
-    let folder = meta.folder.clone();
-    let meta = service.in_folder(&claims, meta, &folder).await?;
+    let meta = Catalog::build_meta(new)?;
+    let folders = service.folders_for(&meta).await?;
+    let meta = with_initial_access(&claims, meta, &folders, true)?;
     let Some(write) = write else {
         service.reserve_storage(&meta, 0).await?;
         return Ok((StatusCode::CREATED, Json(service.create(meta, &claims).await?)));
@@ -285,22 +285,20 @@ pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpRe
     if let Some(folder) = folder.map(|it| normalize_folder(&it)).transpose()?.filter(|it| *it != meta.folder)
     {
         // The move fails if the permissions have changed since `meta` was read, so the role is checked later.
-        let role = service.auth.role(&claims, &id).await?;
-        if role < AccessRole::Write {
-            return Err(AccessDenied::Role(AccessRole::Write).into());
-        }
+        let role = service.auth.authorize(&claims, Action::Edit, Resource::Document(&id)).await?;
+        let can_share = Action::Share.is_allowed_for(role);
         let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
         let known = service.auth.members.folders(meta.shared_folders.iter().collect()).await?;
         let mut keeps_access = known.0.keys().eq(&moved.shared_folders);
         // The document would inherit later, when its owner next changes the folder's settings.
-        if keeps_access && role < AccessRole::Admin && service.auth.supports_links() {
+        if keeps_access && !can_share && service.auth.supports_links() {
             let folders = service.auth.members.team().await?.folders;
             keeps_access = folders.containing(&meta.folder) == folders.containing(&moved.folder);
         }
         if keeps_access {
             let catalog = service.catalog.on_behalf_of(&claims);
             meta = catalog.set_access(&meta, moved, &service.auth.revocations).await?;
-        } else if role == AccessRole::Admin {
+        } else if can_share {
             meta = service.set_access(&meta, moved).await?;
             let detail = format!("{} → {}/", meta.title, meta.folder);
             service.auth.audit.record(&claims, AuditAction::Moved, Some(&id), detail).await;
@@ -321,7 +319,7 @@ pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpRe
 /// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
-pub async fn delete(Manager(request, _): Manager) -> HttpResult<StatusCode> {
+pub async fn delete(Deleter(request, _): Deleter) -> HttpResult<StatusCode> {
     request.service.delete(&request.id, &request.claims).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,5 +1,4 @@
-//! Extractors that require a role for the document in the path: [`Reader`], [`Commenter`], [`Editor`] and
-//! [`Manager`].
+//! Extractors that authorize an [`Action`] on the document in the path, such as [`Reader`] and [`Editor`].
 //!
 //! They check the token, then the id, then the role, then the query. A caller without access therefore gets
 //! the same error on every route, whether or not the document exists
@@ -15,14 +14,14 @@ use shared::names::DocumentId;
 use crate::api::http::body::ReceivedBody;
 use crate::api::http::layers::conditions::WriteConditions;
 use crate::api::http::{ApiState, DocumentCaller, EmptyQuery, HttpError, HttpResult, RequestBody};
-use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::auth::{AccessRole, Action, Claims, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, WriteOp};
 use crate::replica::calls::{ApiCall, CallResponse};
 use crate::room::writes::Origin;
 use crate::service::Service;
 
-/// A request from a caller who has the role that the route requires.
+/// A request from a caller who can perform the route's action.
 #[derive(Debug)]
 pub struct DocumentRequest {
     /// Access to the document's content.
@@ -37,11 +36,11 @@ pub struct DocumentRequest {
     pub role: AccessRole,
     /// The method, URL and headers.
     pub parts: Parts,
-    required_role: AccessRole,
+    action: Action,
 }
 
-macro_rules! role_extractor {
-    ($(#[$documentation:meta])* $name:ident, $role:expr) => {
+macro_rules! action_extractor {
+    ($(#[$documentation:meta])* $name:ident, $action:expr) => {
         $(#[$documentation])*
         #[derive(Debug)]
         pub struct $name<Q = EmptyQuery>(pub DocumentRequest, pub Q);
@@ -50,46 +49,55 @@ macro_rules! role_extractor {
             type Rejection = HttpError;
 
             async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> HttpResult<Self> {
-                let request = DocumentRequest::authorize(parts, state, $role).await?;
+                let request = DocumentRequest::authorize(parts, state, $action).await?;
                 Ok($name(request, Query::try_from_uri(&parts.uri)?.0))
             }
         }
     };
 }
 
-role_extractor! {
-    /// Requires the `read` role, and extracts the query.
-    Reader, AccessRole::Read
+action_extractor! {
+    /// Authorizes [`Action::Read`], and extracts the query.
+    Reader, Action::Read
 }
-role_extractor! {
-    /// Requires the `comment` role, and extracts the query.
-    Commenter, AccessRole::Comment
+action_extractor! {
+    /// Authorizes [`Action::ReadComments`], and extracts the query.
+    CommentReader, Action::ReadComments
 }
-role_extractor! {
-    /// Requires the `write` role, and extracts the query.
-    Editor, AccessRole::Write
+action_extractor! {
+    /// Authorizes [`Action::Comment`], and extracts the query.
+    Commenter, Action::Comment
 }
-role_extractor! {
-    /// Requires the `admin` role for the document, and extracts the query.
-    Manager, AccessRole::Admin
+action_extractor! {
+    /// Authorizes [`Action::Edit`], and extracts the query.
+    Editor, Action::Edit
+}
+action_extractor! {
+    /// Authorizes [`Action::ReadHistory`], and extracts the query.
+    HistoryReader, Action::ReadHistory
+}
+action_extractor! {
+    /// Authorizes [`Action::Share`], and extracts the query.
+    Manager, Action::Share
+}
+action_extractor! {
+    /// Authorizes [`Action::Delete`], and extracts the query.
+    Deleter, Action::Delete
 }
 
 impl DocumentRequest {
-    async fn authorize(
-        parts: &mut Parts,
-        state: &ApiState,
-        required_role: AccessRole,
-    ) -> HttpResult<DocumentRequest> {
+    async fn authorize(parts: &mut Parts, state: &ApiState, action: Action) -> HttpResult<DocumentRequest> {
         let DocumentCaller(service, claims, id, IgnoredAny) =
             DocumentCaller::from_request_parts(parts, state).await?;
-        let role = checked_role(&service, &claims, &id, required_role).await?;
+        let role = service.auth.authorize(&claims, action, Resource::Document(&id)).await?;
         let replicas = state.replicas.clone();
-        Ok(DocumentRequest { replicas, service, claims, id, role, parts: parts.clone(), required_role })
+        Ok(DocumentRequest { replicas, service, claims, id, role, parts: parts.clone(), action })
     }
 
     /// Checks the caller's role again. A client can delay its upload until after its access was revoked.
     pub(crate) async fn reauthorize(&mut self) -> HttpResult<()> {
-        self.role = checked_role(&self.service, &self.claims, &self.id, self.required_role).await?;
+        self.role =
+            self.service.auth.authorize(&self.claims, self.action, Resource::Document(&self.id)).await?;
         Ok(())
     }
 
@@ -149,17 +157,4 @@ impl DocumentRequest {
     pub(crate) fn origin(&self) -> Origin {
         self.parts.extensions.get().copied().unwrap_or(Origin::Http)
     }
-}
-
-async fn checked_role(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    required_role: AccessRole,
-) -> Result<AccessRole, AccessDenied> {
-    let role = service.auth.role(claims, id).await?;
-    if role < required_role {
-        return Err(AccessDenied::Role(required_role));
-    }
-    Ok(role)
 }

@@ -16,7 +16,7 @@ use shared::limits::VERSION_NAME_BYTES_MAX;
 use utoipa::{IntoParams, ToSchema};
 
 use super::content::ReadContentQuery;
-use super::request::{DocumentRequest, Editor};
+use super::request::{DocumentRequest, Editor, HistoryReader};
 use super::upload::Binary;
 use super::{DocumentPath, response};
 use crate::api::http::layers::conditions::WriteConditions;
@@ -86,7 +86,7 @@ struct NamedRevision {
 #[utoipa::path(get, path = "/documents/{id}/revisions", tag = "history", operation_id = "list_revisions",
     params(DocumentPath, PageQuery),
     responses((status = 200, description = "A page of the history.", body = HistoryEntryPage)))]
-pub(crate) async fn list(Editor(request, query): Editor<Paged>) -> HttpResult {
+pub(crate) async fn list(HistoryReader(request, query): HistoryReader<Paged>) -> HttpResult {
     request.record_opening().await;
     let DocumentRequest { service, claims, id, .. } = &request;
     let page = query.page().within(id.as_str());
@@ -134,7 +134,7 @@ pub(crate) async fn name(Editor(mut request, _): Editor, body: RequestBody) -> H
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub(crate) async fn read(
-    Editor(request, query): Editor<ReadContentQuery>,
+    HistoryReader(request, query): HistoryReader<ReadContentQuery>,
     path: PathParam<RevisionPath>,
 ) -> HttpResult {
     request.record_opening().await;
@@ -155,7 +155,7 @@ pub(crate) async fn read(
     operation_id = "list_changes", params(DocumentPath, RevisionPath, ChangesQuery),
     responses((status = 200, description = "The list of changes.", body = Changes)))]
 pub(crate) async fn changes(
-    Editor(request, ChangesQuery { base }): Editor<ChangesQuery>,
+    HistoryReader(request, ChangesQuery { base }): HistoryReader<ChangesQuery>,
     path: PathParam<RevisionPath>,
 ) -> HttpResult {
     request.record_opening().await;

@@ -15,7 +15,7 @@ use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
 
 use super::DocumentPath;
-use super::request::{DocumentRequest, Manager, Reader};
+use super::request::{Deleter, DocumentRequest, Reader};
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult};
 use crate::auth::Claims;
@@ -85,7 +85,7 @@ pub async fn list(Reader(request, query): Reader<Paged>) -> HttpResult<Json<Root
 #[utoipa::path(delete, path = "/documents/{id}/roots", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
-    Manager(request, RemoveRootsQuery { name }): Manager<RemoveRootsQuery>,
+    Deleter(request, RemoveRootsQuery { name }): Deleter<RemoveRootsQuery>,
 ) -> HttpResult<StatusCode> {
     let DocumentRequest { service, claims, id, .. } = request;
     let is_named = name.is_some();

@@ -16,6 +16,7 @@ use super::request::{DocumentRequest, Reader};
 use crate::api::http::{HttpError, HttpResult, RequestBody};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
+use crate::service::with_initial_access;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 use crate::store::export;
 use crate::store::redaction::without_deleted;
@@ -86,19 +87,11 @@ pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResu
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
     let inherits = new.folder.is_some() || !original.shared_folders.is_empty();
     let folder = new.folder.unwrap_or(folder);
-    let new = NewDocument {
-        kind,
-        title,
-        workspace,
-        folder: Some(folder.clone()),
-        keep_deleted,
-        ..Default::default()
-    };
-    let sharing = service.auth.initial_sharing(&claims).await?;
-    let mut meta = Meta { sharing, line_endings, ..Catalog::build_meta(new)? };
-    if inherits {
-        meta = service.in_folder(&claims, meta, &folder).await?;
-    }
+    let new =
+        NewDocument { kind, title, workspace, folder: Some(folder), keep_deleted, ..Default::default() };
+    let meta = Meta { line_endings, ..Catalog::build_meta(new)? };
+    let folders = service.folders_for(&meta).await?;
+    let meta = with_initial_access(&claims, meta, &folders, inherits)?;
     let space = service.reserve_storage(&meta, original.stored_bytes.max(1) as usize).await?;
     let with_source = |content: EncodedDocument| {
         let update = without_deleted(content.kind, content.update, Redaction::Deletion)?;

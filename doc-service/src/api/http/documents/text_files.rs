@@ -25,10 +25,11 @@ use super::request::{DocumentRequest, Editor};
 use super::upload::receive;
 use super::{DocumentPath, images};
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::{AccessRole, Claims};
+use crate::auth::folders::Folders;
+use crate::auth::{Action, Claims, Resource};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
-use crate::service::Service;
+use crate::service::{Service, with_initial_access};
 use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 use crate::store::comments::{Comments, Threads};
@@ -81,7 +82,7 @@ pub(crate) async fn paste(
     }
     if let Some(from) = from {
         let from = from.parse().map_err(HttpError::bad_request)?;
-        service.auth.require_role(&claims, &from, AccessRole::Read).await?;
+        service.auth.authorize(&claims, Action::Read, Resource::Document(&from)).await?;
         return copy_files(&service, &claims, [&service.info(&from).await?, &meta], &html).await.map(Json);
     }
     let read = read(&service, &claims, move || process::read_clipboard(&html)).await?;
@@ -161,7 +162,9 @@ pub(crate) async fn create(
             "cannot set an id or title for a file that contains multiple notes",
         ));
     }
-    let (sharing, mut metas) = (service.auth.initial_sharing(claims).await?, Vec::<Meta>::new());
+    let mut metas = Vec::<Meta>::new();
+    let mut folders = Folders::default();
+    let mut has_read_folders = false;
     for Note { title, folder, line_endings, .. } in &read.notes {
         let new = NewDocument {
             kind: DocumentKind::Text.as_str().to_owned(),
@@ -171,8 +174,12 @@ pub(crate) async fn create(
             folder: Some(folder.clone()),
             ..NewDocument::default()
         };
-        let (sharing, line_endings) = (sharing.clone(), line_endings.clone());
-        let meta = Meta { sharing, line_endings, ..Catalog::build_meta(new)? };
+        let meta = Meta { line_endings: line_endings.clone(), ..Catalog::build_meta(new)? };
+        if !meta.folder.is_empty() && !std::mem::replace(&mut has_read_folders, true) {
+            folders = service.folders_for(&meta).await?;
+        }
+        // The archive's folders only have the names of shared ones by coincidence.
+        let meta = with_initial_access(claims, meta, &folders, false)?;
         // Links prefer documents with the same creation time.
         metas.push(Meta { created: metas.first().unwrap_or(&meta).created, ..meta });
     }

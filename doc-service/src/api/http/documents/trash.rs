@@ -15,7 +15,7 @@ use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult};
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::{AccessRole, Action, Claims};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -35,7 +35,7 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
     let _turn = service.acquire_work_permit(&claims).await?;
     let folders = shared_folders(&service, &claims).await?;
     let can_restore =
-        |trashed: &TrashedDocument| role(&service, &claims, trashed, &folders) == Some(AccessRole::Admin);
+        |trashed: &TrashedDocument| Action::Delete.is_allowed_for(role(&service, &claims, trashed, &folders));
     Ok(Json(history(&service)?.trash_page(&query.page(), can_restore).await?))
 }
 
@@ -50,9 +50,9 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
 pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<TrashStatus>> {
     let _permit = service.acquire_work_permit(&claims).await?;
-    let trashed = last_deleted(&service, &claims, &id, AccessRole::Read).await?;
+    let trashed = last_deleted(&service, &claims, &id, Action::Read).await?;
     let folders = service.auth.members.folders(trashed.shared_folders.iter().collect()).await?;
-    let can_restore = role(&service, &claims, &trashed, &folders) == Some(AccessRole::Admin);
+    let can_restore = Action::Delete.is_allowed_for(role(&service, &claims, &trashed, &folders));
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
 
@@ -64,7 +64,7 @@ pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> H
 #[utoipa::path(post, path = "/trash/{id}/restore", tag = "history", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
 pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<Meta>> {
-    let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
+    let trashed = last_deleted(&service, &claims, &id, Action::Delete).await?;
     // Finish restoring the document even if the client disconnects.
     let restored = task::spawn(async move {
         let meta = undelete(&service, &claims, &trashed).await?;
@@ -83,7 +83,7 @@ pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> 
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
 pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
     let history = history(&service)?;
-    let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
+    let trashed = last_deleted(&service, &claims, &id, Action::Delete).await?;
     history.remove_from_trash(&trashed).await?;
     service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
     // The owner can edit again at once, instead of after the next periodic count.
@@ -116,10 +116,11 @@ async fn last_deleted(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    needed: AccessRole,
+    action: Action,
 ) -> HttpResult<TrashedDocument> {
     let folders = shared_folders(service, claims).await?;
-    let is_allowed = |trashed: &TrashedDocument| role(service, claims, trashed, &folders) >= Some(needed);
+    let is_allowed =
+        |trashed: &TrashedDocument| action.is_allowed_for(role(service, claims, trashed, &folders));
     let found = history(service)?.list_trash(Some(id), is_allowed).await?.into_iter().next();
     found.ok_or_else(|| HttpError::new(ErrorCode::NotInTrash, "document not found in your trash"))
 }

@@ -14,8 +14,8 @@ use shared::error_code::ErrorCode;
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 
 use crate::api::http::{Caller, EmptyQuery, GlobalAdmin, HttpError, HttpResult};
-use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
+use crate::auth::{Action, Resource};
 use crate::runtime::health::HealthReport;
 use crate::runtime::metrics::{SampledMetrics, disk_bytes};
 use crate::service::Service;
@@ -43,9 +43,7 @@ pub async fn healthz(
     _: EmptyQuery,
     caller: Result<Caller, HttpError>,
 ) -> HttpResult<Json<Value>> {
-    let may_know = caller.is_ok_and(|Caller(_, claims, _)| {
-        service.auth.require_global_role(&claims, AccessRole::Admin).is_ok()
-    });
+    let may_know = caller.is_ok_and(|Caller(_, claims, _)| claims.is_global_admin());
     let HealthReport { saved, shard_errors, cluster, is_catching_up, releases } =
         service.health.request_check().await;
     let problems = cluster.problems;
@@ -102,7 +100,7 @@ pub async fn healthz(
         description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
 pub async fn metrics(Caller(service, claims, _): Caller) -> HttpResult<impl IntoResponse> {
     if claims.scope != TokenScope::Metrics {
-        service.auth.require_global_role(&claims, AccessRole::Admin)?;
+        service.auth.authorize(&claims, Action::Operate, Resource::Service).await?;
     }
     let count = service.client.call(Command::new("ZCARD").key(workspace_key(DEFAULT_WORKSPACE)).idempotent());
     let check = timeout(READINGS_MAX, service.health.request_check());

@@ -9,11 +9,12 @@ use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 use utoipa::ToSchema;
 
-use super::members::{MemberPath, is_email, require_admin_or_self};
+use super::members::{MemberPath, is_email};
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::email::CODE_MINUTES;
 use crate::auth::members::{Account, MemberError, Team};
 use crate::auth::{AccessDenied, Claims};
+use crate::auth::{Action, Resource};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::outbox::mail::Email;
@@ -58,7 +59,7 @@ pub async fn change(
     body: JsonBody<EmailChange>,
 ) -> HttpResult<Json<EmailChangeStatus>> {
     let Path(id) = id?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     let address = body?.email.trim().to_ascii_lowercase();
     if !is_email(&address) {
         return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));

@@ -18,8 +18,9 @@ use super::sharing::share_document;
 use crate::api::http::documents::DocumentPath;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
-use crate::auth::authorizer::{now_secs, role_for_listed_document};
-use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::auth::authorizer::role_for_listed_document;
+use crate::auth::lifetime::now_secs;
+use crate::auth::{AccessDenied, AccessRole, Action, Claims, Resource};
 use crate::service::Event;
 use crate::store::catalog::{MetaLookup, Sharing};
 use crate::store::inbox::Inbox;
@@ -50,7 +51,7 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
     let mut items = Inbox::of(&service.client, member).items().await?;
     if let Some(end) = claims.expires.filter(|end| *end < soon) {
         let account = service.auth.members.team().await?.account(member)?.clone();
-        let has_later = account.passes.values().any(|it| !it.is_invitation && it.expires >= Some(soon));
+        let has_later = account.passes.values().any(|it| it.is_session() && it.expires >= Some(soon));
         if !has_later && !service.can_sign_in(&account) {
             let (id, by, title, document, role) =
                 ("session".into(), Author::default(), String::new(), None, None);
@@ -94,7 +95,7 @@ pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpR
         return Err(HttpError::new(ErrorCode::NoAccessRequest, "access request not found"));
     };
     let id = id.parse().map_err(HttpError::bad_request)?;
-    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
+    service.auth.authorize(&claims, Action::Share, Resource::Document(&id)).await?;
     let meta = service.info(&id).await?;
     if meta.created > time || meta.quarantined {
         return Err(HttpError::conflict("the document has changed since the request: share it directly"));
@@ -134,7 +135,7 @@ pub async fn request_access(
         for member in team.accounts.values().map(|it| &it.member).filter(|it| it.has_access()) {
             let own =
                 role_for_listed_document(&Claims::unrestricted().with_member(member), &meta, &team.folders);
-            recipients.extend((own == Some(AccessRole::Admin)).then_some((
+            recipients.extend(Action::Share.is_allowed_for(own).then_some((
                 member,
                 InboxKind::AccessRequest,
                 role,
@@ -150,5 +151,5 @@ pub async fn request_access(
 }
 
 fn member(claims: &Claims) -> Result<&str, AccessDenied> {
-    claims.member().ok_or(AccessDenied::OutOfScope)
+    claims.signed_in_member().ok_or(AccessDenied::OutOfScope)
 }

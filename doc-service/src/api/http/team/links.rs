@@ -7,29 +7,32 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::api::{Page, Timestamp};
-use rustidocs_document::users::member::AuditAction;
+use rustidocs_document::users::member::{AuditAction, LinkRules};
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 use shared::limits::{DOCUMENT_LINKS_MAX, LINK_CHAIN_MAX};
+use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
+use super::all_links::rules;
 use super::members::check_name;
 use crate::api::http::documents::DocumentPath;
 use crate::api::http::documents::request::{DocumentRequest, Manager};
 use crate::api::http::patch;
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
-use crate::auth::authorizer::now_secs;
 use crate::auth::claims::TokenScope;
+use crate::auth::lifetime::now_secs;
+use crate::auth::link_policy::{LINK_ROLE_MAX, LinkPolicy};
 use crate::auth::links::ShareLink;
 use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
 use crate::service::Service;
-use crate::store::export::ExportError;
+use crate::store::export::{ExportError, readable_snapshot_from_state};
 use crate::store::paging::PageQuery;
 
-/// Timeout for searching a spreadsheet for hidden content.
+/// Timeout for searching a document for hidden content.
 const HIDDEN_CHECK_DEADLINE: Duration = Duration::from_secs(1);
 
 /// Body of `POST /documents/{id}/links`.
@@ -41,7 +44,7 @@ pub struct CreateLinkRequest {
     role: String,
     /// The display name, if the link is for a single user.
     name: Option<String>,
-    /// Time until the link expires, such as `7d`.
+    /// Time until the link expires, such as `7d`. Defaults to the longest time that the team allows.
     #[schema(example = "7d")]
     expires_in: Option<String>,
 }
@@ -68,7 +71,7 @@ pub struct LinkPath {
 #[schema(as = ShareLink)]
 pub struct LinkResponse {
     /// The link id.
-    id: String,
+    pub(super) id: String,
     /// The role that the link grants.
     role: AccessRole,
     /// The display name, if the link is for a single user.
@@ -106,8 +109,10 @@ type ShareLinkPage = Page<LinkResponse>;
 pub struct LinkList {
     #[serde(flatten)]
     page: ShareLinkPage,
-    /// True for a spreadsheet with hidden sheets, rows or columns, which all its readers can access.
+    /// True if the document has hidden text, sheets, rows or columns, which all its readers can access.
     has_hidden: bool,
+    /// The team's rules for links.
+    policy: LinkRules,
 }
 
 /// A newly created link.
@@ -131,45 +136,86 @@ pub struct CreateLinkResponse {
 pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<LinkList>> {
     require_links(&request.service)?;
     let DocumentRequest { service, claims, id, .. } = request;
-    let stored = service.auth.links.list(&id).await?;
-    let mut links = Vec::new();
-    for link in stored.iter().filter(|link| !link.is_expired(now_secs())).cloned() {
-        match service.auth.link_role(&id, &link.id).await {
-            // The link will work again if its creator is reinstated, so it can still be revoked.
-            Err(AccessDenied::Token(_)) if has_suspended_creator(&service, &stored, &link).await? => {
-                links.push(link);
-            }
-            // The link's creator no longer has access.
-            Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
-            // An administrator must see the links to confirm access to a quarantined document.
-            Err(AccessDenied::OutOfScope) => links.push(link),
-            role => links.push(ShareLink { role: role?, ..link }),
-        }
-    }
+    let policy = service.auth.members.link_policy().await?;
+    let links = usable_links(&service, &id, &policy).await?;
     let page = query.page().within(id.as_str());
     let page = page.select_by_key("links", links, |link| (link.created, link.id.clone()))?;
 
-    let is_sheet = service.options(&id).await.is_ok_and(|it| it.kind == DocumentKind::Sheet);
     let hides = async {
         let permit = service.text_exports.acquire(claims.holder()).await?;
         let hides = service.export(&id, move |document| {
-            let (_permit, workbook) = (permit, Workbook::from_state(&document.update));
-            Ok(workbook.map_err(|_| ExportError::Damaged)?.sheets().iter().any(Sheet::hides_content))
+            let _permit = permit;
+            hides_content(document.kind, &document.update)
         });
         hides.await
     };
     // If in doubt, warn.
-    let has_hidden = is_sheet && !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
-    Ok(Json(LinkList { page: page.map(LinkResponse::from), has_hidden }))
+    let has_hidden = !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
+    Ok(Json(LinkList { page: page.map(LinkResponse::from), has_hidden, policy: rules(&policy) }))
 }
 
-/// Returns true if a link, or one of the links that it was derived from, was created by a suspended member.
+/// Returns true if a document's state has content that the apps do not show to viewers.
+fn hides_content(kind: DocumentKind, state: &[u8]) -> Result<bool, ExportError> {
+    if kind == DocumentKind::Text {
+        return Ok(rustidocs_markdown::has_comments(&readable_snapshot_from_state(kind, state)?));
+    }
+    let workbook = Workbook::from_state(state).map_err(|_| ExportError::Damaged)?;
+    Ok(workbook.sheets().iter().any(Sheet::hides_content))
+}
+
+/// Returns the links that work, or that may work again, with their effective role and expiry. Removes those
+/// whose creator has lost access.
+pub(super) async fn usable_links(
+    service: &Service,
+    id: &DocumentId,
+    policy: &LinkPolicy,
+) -> HttpResult<Vec<ShareLink>> {
+    let stored = service.auth.links.list(id).await?;
+    let mut links = Vec::new();
+    for link in stored.iter().map(|link| policy.apply(link.clone())).filter(|it| !it.is_expired(now_secs())) {
+        match service.auth.link_role(id, &link.id).await {
+            // The link will work again if its creator is reinstated, so it can still be revoked.
+            Err(AccessDenied::Token(_)) if has_suspended_creator(service, &stored, &link).await? => {
+                links.push(link);
+            }
+            // The link's creator no longer has access.
+            Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(id, &link.id).await?,
+            // The link will work again once the document is out of quarantine, or links are allowed.
+            Err(AccessDenied::OutOfScope) => links.push(link),
+            role => links.push(ShareLink { role: role?, ..link }),
+        }
+    }
+    Ok(links)
+}
+
+/// Parses the role for a link.
+fn parse_role(text: &str) -> HttpResult<AccessRole> {
+    let role = text.parse().ok().filter(|role| *role <= LINK_ROLE_MAX);
+    role.ok_or_else(|| HttpError::bad_request("the role of a link must be read, comment or write"))
+}
+
+/// Returns the lifetime of a new link in seconds, or `None` if it never expires.
+fn allowed_lifetime(policy: &LinkPolicy, wanted: Option<&str>) -> HttpResult<Option<u64>> {
+    if policy.is_forbidden {
+        return Err(HttpError::new(ErrorCode::Forbidden, "an administrator has turned off share links"));
+    }
+    let wanted = wanted.map(lifetime::parse_seconds).transpose().map_err(HttpError::bad_request)?;
+    match policy.max_days {
+        Some(days) if wanted > policy.lifetime_max() => {
+            Err(HttpError::bad_request(format!("an administrator has limited share links to {days} days")))
+        }
+        _ => Ok(wanted.or(policy.lifetime_max())),
+    }
+}
+
+/// Returns true if a link, or one of the links that it was derived from, was created by a member who is
+/// suspended, by an administrator or until they sign in at the identity provider again.
 async fn has_suspended_creator(service: &Service, links: &[ShareLink], link: &ShareLink) -> HttpResult<bool> {
     let parent = |link: &&ShareLink| links.iter().find(|parent| link.by_link.as_ref() == Some(&parent.id));
     let creator = successors(Some(link), parent).take(LINK_CHAIN_MAX).find_map(|link| link.by_member.clone());
     let Some(creator) = creator else { return Ok(false) };
     let mut team = service.auth.members.team().await?;
-    Ok(team.account(&creator).is_ok_and(|account| account.member.suspended))
+    Ok(team.account(&creator).is_ok_and(|account| account.member.suspended || account.provider.is_rejected))
 }
 
 /// Creates a link. Returns 201 with the link and its URL, which contains the token.
@@ -186,12 +232,11 @@ pub async fn create(
     require_links(&request.service)?;
     let CreateLinkRequest { role, name, expires_in } = request.receive_json(body).await?;
     let DocumentRequest { service, claims, id, .. } = request;
-    let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
+    let role = parse_role(&role)?;
     name.as_deref().map_or(Ok(()), check_name)?;
     let created = now_secs();
-    let expires =
-        expires_in.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
-    let expires = expires.map(|seconds| created + seconds);
+    let policy = service.auth.members.link_policy().await?;
+    let expires = allowed_lifetime(&policy, expires_in.as_deref())?.map(|seconds| created + seconds);
     // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;
     let (link_id, by_member, sponsors, by_link, version) = Default::default();
@@ -202,11 +247,6 @@ pub async fn create(
         let message = format!("a document can have at most {DOCUMENT_LINKS_MAX} links: revoke some first");
         HttpError::new(ErrorCode::TooManyLinks { limit: DOCUMENT_LINKS_MAX }, message)
     })?;
-    if let Err(AccessDenied::Token(_)) = service.auth.link_role(&id, &link.id).await {
-        return Err(HttpError::conflict(
-            "cannot create the link: access has been reshared through too many links",
-        ));
-    }
     let detail = format!("{title}: {}", describe(&link));
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
@@ -246,7 +286,7 @@ pub async fn change(
     let DocumentRequest { service, claims, id, .. } = request;
     let current = LinkResponse::from(service.auth.links.find(&id, &link).await?.ok_or_else(link_not_found)?);
     let UpdateLinkRequest { role } = patch::parse(body, &current, &["role"], &["address"])?;
-    let role = role.parse().map_err(HttpError::bad_request)?;
+    let role = parse_role(&role)?;
     let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(link_not_found)?;
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), describe(&changed)).await;
     Ok(Json(changed.into()))

@@ -17,7 +17,7 @@ use crate::api::http::query::Paged;
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{Account, MemberCredential, MemberError, Team};
-use crate::auth::{AccessDenied, AccessRole, Claims, address};
+use crate::auth::{AccessRole, Action, Claims, Resource, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -90,11 +90,11 @@ pub struct IssuedCredential {
 #[utoipa::path(get, path = "/members", tag = "team", operation_id = "list_members", params(PageQuery),
     responses((status = 200, description = "The list of members.", body = TeamMemberPage)))]
 pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TeamMemberPage>> {
-    require_member(&service, &claims)?;
+    service.auth.authorize(&claims, Action::ViewTeam, Resource::Team).await?;
     let visible = |member: TeamMember| TeamMember {
-        email: member
-            .email
-            .filter(|_| claims.role == AccessRole::Admin || claims.member() == Some(&member.id)),
+        email: member.email.filter(|_| {
+            Action::ManageTeam.is_allowed_for(claims.role) || claims.member() == Some(&member.id)
+        }),
         ..member
     };
     let members =
@@ -115,7 +115,7 @@ pub async fn add(
     Caller(service, claims, _): Caller,
     body: JsonBody<CreateMemberRequest>,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
-    require_admin_or_self(&service, &claims, None)?;
+    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
     let CreateMemberRequest { name, email, role, program } = body?.0;
     check_name(&name)?;
     if email.as_ref().is_some_and(|email| program || !is_email(email)) {
@@ -123,11 +123,14 @@ pub async fn add(
             "the email must be a valid address, such as ben@example.org, and cannot be set for an API client",
         ));
     }
+    if service.is_sso_required() && !program && email.is_none() {
+        return Err(HttpError::bad_request("single sign-on is required, so a user needs an email address"));
+    }
     issue_credential(&service, &claims, |team| {
         team.check_name(&name, "", true)?;
         let (state, pass) = match program {
             true => (MemberState::Program, MemberCredential::default()),
-            false => (MemberState::Invited, invitation(&service, team, &claims, None)?),
+            false => (MemberState::Invited, invitation(team, &claims)?),
         };
         let account = team.add(name.trim(), email.as_deref(), role, state)?;
         account.added_by = claims.member().map(str::to_owned);
@@ -151,14 +154,18 @@ pub async fn invite(
     id: PathParam,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let Path(id) = id?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     issue_credential(&service, &claims, |team| {
-        let (pass, account) = (invitation(&service, team, &claims, Some(&id))?, team.account(&id)?);
+        let (pass, account) = (invitation(team, &claims)?, team.account(&id)?);
         match account.member.state {
             MemberState::Program => Err(MemberError::Conflict(
                 ErrorCode::Conflict,
                 "an API client can have only one token".into(),
             )),
+            MemberState::Active if service.is_sso_required() && claims.member() != Some(&id) => {
+                let message = "single sign-on is required, so members sign in without an invitation";
+                Err(MemberError::Conflict(ErrorCode::Conflict, message.into()))
+            }
             _ => Ok(issue(&service, account, pass)),
         }
     })
@@ -180,26 +187,26 @@ pub async fn change(
     body: JsonBody<PatchBody>,
 ) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     let body = body?.0;
     let current = service.auth.members.team().await?.account(&id)?.member.clone();
     // An administrator's retry must complete an earlier request, even if the member has already changed.
-    let is_managing = claims.role == AccessRole::Admin && claims.member() != Some(&id);
+    let is_managing = Action::ManageTeam.is_allowed_for(claims.role) && claims.member() != Some(&id);
     let kept: &[&str] = if is_managing { &["role", "suspended", "budget"] } else { &[] };
     let MemberChange { name, role, suspended, budget } = patch::parse(body, &current, kept, &[])?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() || suspended.is_some() {
-        require_admin_not_self(&service, &claims, &id)?;
+        require_admin_not_self(&service, &claims, &id).await?;
     }
     if let Some(Budget { jobs, requests_per_second, memory_mib, storage_mib }) = budget {
-        require_admin_or_self(&service, &claims, None)?;
+        service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
         if [jobs, requests_per_second, memory_mib, storage_mib].contains(&0) {
             return Err(HttpError::bad_request("each part of a budget must be at least 1"));
         }
     }
     let change = |team: &mut Team| {
         if let Some(name) = &name {
-            team.check_name(name, &id, claims.role == AccessRole::Admin)?;
+            team.check_name(name, &id, Action::ManageTeam.is_allowed_for(claims.role))?;
         }
         let account = team.account(&id)?;
         let old = account.member.clone();
@@ -248,7 +255,7 @@ pub async fn remove(
     id: PathParam,
 ) -> HttpResult<StatusCode> {
     let Path(id) = id?;
-    require_admin_not_self(&service, &claims, &id)?;
+    require_admin_not_self(&service, &claims, &id).await?;
     let new_owner = query.new_owner.or_else(|| claims.member().map(str::to_owned));
     let remove = |team: &mut Team| {
         let account = team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?;
@@ -292,7 +299,7 @@ pub async fn remove(
     responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
 pub async fn usage(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<BudgetUsage>> {
     let Path(id) = id?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     service.auth.members.team().await?.account(&id)?;
     let storage_bytes = service.count_storage(&id).await?;
     let memory_bytes = service.memory.owners.get(&id).memory.load(Ordering::Relaxed) as u64;
@@ -300,21 +307,13 @@ pub async fn usage(Caller(service, claims, _): Caller, id: PathParam) -> HttpRes
 }
 
 /// Creates an invitation, which depends on the same administrators as the creator's session.
-fn invitation(
-    service: &Service,
-    team: &Team,
-    by: &Claims,
-    member: Option<&str>,
-) -> Result<MemberCredential, MemberError> {
+fn invitation(team: &Team, by: &Claims) -> Result<MemberCredential, MemberError> {
     let mut pass = MemberCredential::valid_for_days(INVITATION_DAYS, true);
     if let Some((id, session)) = by.member().zip(by.pass.as_ref()) {
         // The session may have ended since the request was authenticated.
         let account = team.accounts.get(id).ok_or(MemberError::Unknown)?;
         let session = account.passes.get(session).ok_or(MemberError::Unknown)?;
         (pass.by, pass.sponsors) = (Some(id.to_owned()), session.sponsors.clone());
-        // Only the identity provider can confirm that the user still has an account there.
-        let uses_provider = service.oidc.is_some() && account.subject.is_some();
-        pass.session_limit = session.expires.filter(|_| uses_provider && member == Some(id));
     }
     Ok(pass)
 }
@@ -363,32 +362,10 @@ async fn issue_credential(
     ))
 }
 
-pub(super) fn require_member(service: &Service, claims: &Claims) -> HttpResult<()> {
-    match (service.auth.can_view_team(claims), service.auth.supports_links()) {
-        (true, _) => Ok(()),
-        (false, true) => Err(AccessDenied::OutOfScope.into()),
-        (false, false) => Err(HttpError::new(
-            ErrorCode::NotConfigured,
-            "member accounts require a secret: start the service with --secret-file",
-        )),
-    }
-}
-
-/// Checks that the caller is either an administrator or the given member.
-pub(super) fn require_admin_or_self(
-    service: &Service,
-    claims: &Claims,
-    member: Option<&str>,
-) -> HttpResult<()> {
-    require_member(service, claims)?;
-    let is_allowed = claims.role == AccessRole::Admin || member.is_some() && claims.member() == member;
-    if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }
-}
-
 /// Checks that the caller is an administrator and is not modifying their own account. This ensures that there
 /// is always at least one administrator.
-fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> HttpResult<()> {
-    require_admin_or_self(service, claims, None)?;
+async fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> HttpResult<()> {
+    service.auth.authorize(claims, Action::ManageTeam, Resource::Team).await?;
     if claims.member() == Some(member) {
         Err(HttpError::new(
             ErrorCode::OwnAccount,

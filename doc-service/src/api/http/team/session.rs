@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use rustidocs_document::api::{Page, Timestamp};
 use rustidocs_document::users::member::{AuditAction, MemberSession, TeamMember};
-use rustidocs_oidc::Transport;
+use rustidocs_oidc::{SignedIn, Transport};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde::{Deserialize, Serialize};
@@ -19,14 +19,14 @@ use shared::error_code::ErrorCode;
 use shared::limits::{SESSION_DAYS, SIGN_IN_LINK_MINUTES};
 use utoipa::ToSchema;
 
-use super::members::{MemberPath, require_admin_or_self};
+use super::members::MemberPath;
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult, JsonBody, PathParam, QueryParams};
-use crate::auth::members::{MemberError, Team};
+use crate::auth::members::{MemberCredential, MemberError, Team};
 use crate::auth::sign_in::transport;
-use crate::auth::{Claims, PoolPermit};
+use crate::auth::{Action, Claims, PoolPermit, Resource};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::outbox::mail::Email;
@@ -103,7 +103,10 @@ pub struct OidcQuery {
 #[utoipa::path(get, path = "/session", tag = "team", operation_id = "list_sign_in_methods", security(()),
     responses((status = 200, description = "The available sign-in methods.", body = SignInMethods)))]
 pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<SignInMethods> {
-    Json(SignInMethods { oidc: service.oidc.is_some(), mail: service.mail.is_some() })
+    Json(SignInMethods {
+        oidc: service.oidc.is_some(),
+        mail: service.mail.is_some() && !service.is_sso_required(),
+    })
 }
 
 /// Sends a sign-in link to a member's email address. The response is the same for any other address.
@@ -158,7 +161,7 @@ async fn sign_in_permit(service: &Service, from: &str) -> Result<PoolPermit, &'s
 ///
 /// # Errors
 ///
-/// Fails if the invitation is invalid or already used.
+/// Fails if the invitation is invalid or already used, or the user must use single sign-on.
 #[utoipa::path(post, path = "/session", tag = "team", operation_id = "sign_in",
     security(()), request_body = SignIn,
     responses((status = 201, description = "Signed in successfully.", body = NewSession)))]
@@ -169,7 +172,8 @@ pub async fn sign_in(
     headers: HeaderMap,
     body: JsonBody<SignIn>,
 ) -> HttpResult {
-    let (member, token) = service.auth.accept_invitation(&body?.invitation, from).await?;
+    let (member, token) =
+        service.auth.accept_invitation(&body?.invitation, service.is_sso_required(), from).await?;
     let cookies = headers.contains_key(ORIGIN).then(|| session_cookies(&service, &headers, &token));
     let token = cookies.is_none().then_some(token);
     Ok((StatusCode::CREATED, cookies, Json(NewSession { member, token })).into_response())
@@ -212,11 +216,11 @@ pub async fn list(
     id: PathParam,
 ) -> HttpResult<Json<SessionList>> {
     let Path(id) = id?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     let account = service.auth.members.team().await?.account(&id)?.clone();
     let (can_sign_in, passes) = (service.can_sign_in(&account), account.passes);
     let sessions =
-        passes.into_iter().filter(|(_, it)| !it.is_invitation && it.is_valid()).filter_map(|(id, it)| {
+        passes.into_iter().filter(|(_, it)| it.is_session() && it.is_valid()).filter_map(|(id, it)| {
             Some(MemberSession {
                 current: claims.pass.as_ref() == Some(&id),
                 id,
@@ -242,16 +246,19 @@ pub async fn end(
     path: PathParam<(String, String)>,
 ) -> HttpResult<StatusCode> {
     let Path((id, session)) = path?;
-    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     end_session(&service, &claims, &id, &session).await
 }
 
 async fn end_session(service: &Service, by: &Claims, id: &str, session: &str) -> HttpResult<StatusCode> {
     let end = |team: &mut Team| {
         let account = team.account(id)?;
-        // A stolen session could return through an invitation that it created.
+        // A stolen session could return through an invitation or a personal token that it created.
         let is_own = by.pass.as_deref() == Some(session);
-        account.passes.retain(|other, pass| other != session && (is_own || pass.by.as_deref() != Some(id)));
+        let is_way_back = |pass: &MemberCredential| {
+            pass.by.as_deref() == Some(id) || pass.token.as_ref().is_some_and(|it| it.session == session)
+        };
+        account.passes.retain(|other, pass| other != session && (is_own || !is_way_back(pass)));
         Ok(account.member.name.clone())
     };
     let name = service.auth.members.update(end).await?;
@@ -280,22 +287,25 @@ pub async fn oidc(
         if error.is_some() {
             return Err("the identity provider denied the request".to_owned());
         }
-        let Some(answer) = state.zip(code) else {
-            let (url, attempt) = provider.begin(Transport(transport), &redirect).await?;
-            let kept = set_cookie(
-                &root,
-                ATTEMPT_COOKIE,
-                &format!("{attempt}{}", return_path(next.as_deref())),
-                ATTEMPT_S,
-            );
-            return Ok((AppendHeaders(vec![kept]), url));
+        let begin = async |next: Option<&str>, asks_consent: bool| {
+            let (url, attempt) = provider.begin(Transport(transport), &redirect, asks_consent).await?;
+            let kept =
+                set_cookie(&root, ATTEMPT_COOKIE, &format!("{attempt}{}", return_path(next)), ATTEMPT_S);
+            Ok::<_, String>((AppendHeaders(vec![kept]), url))
         };
+        let Some(answer) = state.zip(code) else { return begin(next.as_deref(), false).await };
         let kept = cookie(&headers, ATTEMPT_COOKIE).unwrap_or_default();
         let (attempt, next) = kept.split_at(kept.find('/').unwrap_or(0));
-        let person = provider.finish(Transport(transport), &redirect, attempt.parse()?, answer).await?;
+        let SignedIn { user, refresh_token, needs_consent } =
+            provider.finish(Transport(transport), &redirect, attempt.parse()?, answer).await?;
+        if needs_consent
+            && !service.auth.members.team().await.map_err(|it| it.to_string())?.has_refresh_token(&user)
+        {
+            return begin(Some(next), true).await;
+        }
         let (_, token) = service
             .auth
-            .sign_in_oidc(&person, &settings.domains, from.clone())
+            .sign_in_oidc(&user, refresh_token, &settings.domains, from.clone())
             .await
             .map_err(|it| it.to_string())?;
         let mut cookies = session_cookies(&service, &headers, &token);

@@ -13,14 +13,13 @@ use shared::limits::DOCUMENT_PEOPLE_MAX;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use utoipa::{IntoParams, ToSchema};
 
-use super::members::require_member;
 use crate::api::http::documents::DocumentPath;
 use crate::api::http::documents::request::Manager;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, GlobalAdmin, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::ListScope;
 use crate::auth::members::Team;
-use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::auth::{AccessDenied, AccessRole, Action, Claims, Resource, groups};
 use crate::service::{Event, Service};
 use crate::store::catalog::{CatalogError, Meta, Sharing, normalize_folder};
 use crate::store::paging::PageQuery;
@@ -58,7 +57,7 @@ pub struct SharingChange {
     #[serde(default, with = "serde_with::rust::double_option")]
     #[schema(value_type = Option<AccessRole>)]
     workspace: Option<Option<AccessRole>>,
-    /// Roles by member id. `null` removes a member's role.
+    /// Roles by the id of a member or a group. `null` removes a role.
     #[serde(default)]
     people: BTreeMap<String, Grant>,
 }
@@ -130,10 +129,10 @@ pub(super) async fn share_document(
     for _ in 0..SHARE_TRIES {
         // The settings are read before the role is checked, and only replaced if they are still the same.
         let old = service.info(id).await?;
-        service.auth.require_role(claims, id, AccessRole::Admin).await?;
-        require_member(service, claims)?;
+        service.auth.authorize(claims, Action::Share, Resource::Document(id)).await?;
+        service.auth.authorize(claims, Action::ViewTeam, Resource::Team).await?;
         let team = service.auth.members.team().await?;
-        let new = match with_sharing(service, claims, &team, &old, change(old.sharing.clone())) {
+        let new = match with_sharing(claims, &team, &old, change(old.sharing.clone())) {
             // Settings that have just been revoked appear empty.
             Err(_) if service.info(id).await?.sharing_version != old.sharing_version => continue,
             checked => checked?,
@@ -153,23 +152,17 @@ pub(super) async fn share_document(
 }
 
 /// Checks a document's new sharing settings, and returns its metadata with them.
-fn with_sharing(
-    service: &Service,
-    claims: &Claims,
-    team: &Team,
-    old: &Meta,
-    sharing: Sharing,
-) -> HttpResult<Meta> {
+fn with_sharing(claims: &Claims, team: &Team, old: &Meta, sharing: Sharing) -> HttpResult<Meta> {
     if old.workspace != DEFAULT_WORKSPACE {
         return Err(HttpError::conflict(
             "only documents in the default workspace can be shared with members",
         ));
     }
     let has_new_owner = old.sharing.owner != sharing.owner;
-    if has_new_owner && claims.member() != Some(&old.sharing.owner) {
-        service.auth.require_global_role(claims, AccessRole::Admin)?;
+    if has_new_owner && claims.member() != Some(&old.sharing.owner) && !claims.is_global_admin() {
+        return Err(AccessDenied::OutOfScope.into());
     }
-    let sharing = validate(team, sharing, !has_new_owner)?;
+    let sharing = validate(team, &old.sharing, sharing, !has_new_owner)?;
     check_new_owner(team, &old.sharing, &sharing)?;
     // A member must not be able to spend another's budget by giving them a document.
     let charged_to = match (has_new_owner, claims.member() == Some(&old.sharing.owner)) {
@@ -206,6 +199,9 @@ pub async fn list_folders(
     Caller(service, claims, query): Caller<Paged>,
 ) -> HttpResult<Json<SharedFolderPage>> {
     require_default_workspace(&service, &claims).await?;
+    if claims.token.as_ref().is_some_and(|token| !token.documents.is_empty()) {
+        return Err(AccessDenied::OutOfScope.into());
+    }
     let all = service.auth.members.team().await?.folders;
     let visible = all.0.iter().filter_map(|(id, folder)| {
         let (role, path) = (all.role(&claims, &folder.path)?, folder.path.clone());
@@ -229,7 +225,7 @@ pub async fn share_folder(
     path: PathParam,
     body: JsonBody<Sharing>,
 ) -> HttpResult<StatusCode> {
-    require_member(&service, &claims)?;
+    service.auth.authorize(&claims, Action::ViewTeam, Resource::Team).await?;
     let path = authorize_folder(&service, &claims, path).await?;
     let sharing = body?.0;
     change_folder_sharing(&service, &claims, &path, |_| sharing.clone()).await
@@ -249,7 +245,7 @@ pub async fn update_folder(
     path: PathParam,
     body: JsonBody<SharingChange>,
 ) -> HttpResult<StatusCode> {
-    require_member(&service, &claims)?;
+    service.auth.authorize(&claims, Action::ViewTeam, Resource::Team).await?;
     let path = authorize_folder(&service, &claims, path).await?;
     let change = body?.0;
     change_folder_sharing(&service, &claims, &path, |sharing| change.apply(sharing, claims.member())).await
@@ -263,7 +259,7 @@ async fn change_folder_sharing(
 ) -> HttpResult<StatusCode> {
     let team = service.auth.members.team().await?;
     let checked_change = |old: Sharing| {
-        let new = validate(&team, change(old.clone()), false)?;
+        let new = validate(&team, &old, change(old.clone()), false)?;
         check_new_owner(&team, &old, &new).map(|()| new)
     };
     let (old, new) = service.share_folder(claims, path, checked_change).await?;
@@ -304,7 +300,7 @@ pub async fn rename_folder(
     params(FolderPath),
     responses((status = 204, description = "The folder is no longer shared.")))]
 pub async fn unshare_folder(Caller(service, claims, _): Caller, path: PathParam) -> HttpResult<StatusCode> {
-    require_member(&service, &claims)?;
+    service.auth.authorize(&claims, Action::ViewTeam, Resource::Team).await?;
     let path = authorize_folder(&service, &claims, path).await?;
     service.unshare_folder(&claims, &path).await?;
     service.auth.audit.record(&claims, AuditAction::Shared, None, format!("{path}/: nobody")).await;
@@ -329,18 +325,24 @@ fn folder_name(path: &str) -> HttpResult<String> {
     name.ok_or_else(|| HttpError::bad_request("the folder name cannot be empty"))
 }
 
-/// Checks that all users are members, and drops the owner's redundant role.
-fn validate(team: &Team, mut sharing: Sharing, keeps_owner: bool) -> Result<Sharing, CatalogError> {
+/// Checks that all members and groups exist. Drops the owner's redundant role, and those of deleted groups.
+fn validate(
+    team: &Team,
+    old: &Sharing,
+    mut sharing: Sharing,
+    keeps_owner: bool,
+) -> Result<Sharing, CatalogError> {
     sharing.people.remove(&sharing.owner);
+    let is_deleted = |id: &String| id.starts_with(groups::PREFIX) && !team.groups.contains_key(id);
+    sharing.people.retain(|id, _| !(is_deleted(id) && old.people.contains_key(id)));
     if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
         return Err(CatalogError::rejected(format!(
             "a document or folder can be shared with at most {DOCUMENT_PEOPLE_MAX} people"
         )));
     }
     let owner = Some(&sharing.owner).filter(|owner| !(keeps_owner && owner.is_empty()));
-    if let Some(id) =
-        owner.into_iter().chain(sharing.people.keys()).find(|id| !team.accounts.contains_key(*id))
-    {
+    let people = sharing.people.keys().filter(|id| !team.groups.contains_key(*id));
+    if let Some(id) = owner.into_iter().chain(people).find(|id| !team.accounts.contains_key(*id)) {
         return Err(CatalogError::rejected(format!("member {id:?} not found")));
     }
     Ok(sharing)
@@ -364,18 +366,22 @@ fn describe(team: &Team, title: &str, sharing: &Sharing) -> String {
     let mut detail = format!("{title}: {} (owner)", name(&sharing.owner));
     detail.extend(sharing.workspace.map(|role| format!(", all members ({role})")));
     for (id, role) in &sharing.people {
-        detail += &format!(", {} ({role})", name(id));
+        detail += &match team.groups.get(id) {
+            Some(group) => format!(", group {} ({role})", group.name),
+            None => format!(", {} ({role})", name(id)),
+        };
     }
     detail
 }
 
-/// Notifies the members who are named in the new settings and have gained a higher role.
+/// Notifies the members whom the new settings name, directly or by group, and who have gained a higher role.
 async fn notify_new_members(service: &Service, team: &Team, event: Event<'_>, old: &Sharing, new: &Sharing) {
     let mut recipients = Vec::new();
-    for id in new.people.keys().chain([&new.owner]) {
-        let role = new.role_of(Some(id));
-        if let Some(account) = team.accounts.get(id).filter(|_| role > old.role_of(Some(id))) {
-            recipients.push((&account.member, InboxKind::Share, role));
+    for member in team.accounts.values().map(|account| &account.member) {
+        let named = |sharing: &Sharing| sharing.named_role(&member.id, &member.groups);
+        let role = |sharing: &Sharing| sharing.role_of(Some(&member.id)).max(named(sharing));
+        if (named(new).is_some() || new.owner == member.id) && role(new) > role(old) {
+            recipients.push((member, InboxKind::Share, role(new)));
         }
     }
     service.notify(event, recipients).await;

@@ -21,6 +21,7 @@ use crate::api::sockets::connection::{ConnectionState, Output};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::redactor::Redactor;
 use crate::api::sockets::socket::{self, access_message, execute, notify_access_changes, split_message};
+use crate::auth::Action;
 use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
@@ -359,7 +360,7 @@ async fn write(
             WriterAction::Close(reason) => return Some(reason),
             WriterAction::Frames(frames) => frames,
         };
-        let is_reader = *role.borrow().borrow() < AccessRole::Write;
+        let is_reader = !Action::ReadHistory.is_allowed_for(*role.borrow().borrow());
         if is_reader && let Err(reason) = Box::pin(redactor.redact(&mut frames)).await {
             return Some(reason);
         }
@@ -372,7 +373,8 @@ async fn write(
             };
             match protocol::Message::decode_unbounded(&message) {
                 Ok(protocol::Message::Access(right)) => {
-                    may_write = Access::from_json(right).is_some_and(|right| right.role >= AccessRole::Write);
+                    may_write =
+                        Access::from_json(right).is_some_and(|right| Action::Edit.is_allowed_for(right.role));
                     let scope = if may_write { "read-write" } else { "readonly" };
                     batch.push(binary(&message::encode_with_text(message::AUTHENTICATED, scope)));
                 }

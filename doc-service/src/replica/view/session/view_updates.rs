@@ -1,7 +1,6 @@
 //! Builds a web client's next view update.
 
 use rustidocs_calc::VisibleCells;
-use rustidocs_document::users::AccessRole;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{Position, Sheet, SheetProperties};
@@ -13,6 +12,7 @@ use super::super::view_update::{
     NumberFormatOption, RuleView, Sizes, Tab, ViewUpdate, ViewportData,
 };
 use super::{SheetClientId, SheetSession};
+use crate::auth::Action;
 use crate::replica::presence::UserPresence;
 
 impl SheetSession {
@@ -155,11 +155,12 @@ impl SheetSession {
         view_update.layout_id =
             layout.filter(|_| std::mem::replace(&mut client.sent_layout, layout) != layout);
         view_update.synced = stale.synced;
-        view_update.conflicts = stale.conflicts.then(|| match client.user.role >= AccessRole::Write {
-            true => self.document.conflicts(&client.user.context.locale),
-            // Conflicts contain deleted values.
-            false => Conflicts::default(),
-        });
+        view_update.conflicts =
+            stale.conflicts.then(|| match Action::ReadHistory.is_allowed_for(client.user.role) {
+                true => self.document.conflicts(&client.user.context.locale),
+                // Conflicts contain deleted values.
+                false => Conflicts::default(),
+            });
         if view_update == ViewUpdate::default() {
             return None;
         }

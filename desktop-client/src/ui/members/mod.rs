@@ -1,4 +1,11 @@
 //! The dialogs for managing team members, their sessions and their budgets.
+//!
+//! - `tokens`: a member's personal tokens. `guest_links`: all share links, and the rules for them.
+//! - `groups`: groups, and who belongs to them.
+
+pub(super) mod groups;
+mod guest_links;
+mod tokens;
 
 use std::rc::Rc;
 
@@ -9,15 +16,15 @@ use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::member::{Budget, BudgetUsage, MemberSession, MemberState, TeamMember};
 use serde_json::{Value, json};
 
-use super::accessible::with_accessible_name;
-use super::adaptive::wrap_box;
-use super::dialogs;
-use super::panel::{
+use crate::i18n::{msgid, tr};
+use crate::session::Api;
+use crate::ui::accessible::with_accessible_name;
+use crate::ui::adaptive::wrap_box;
+use crate::ui::dialogs;
+use crate::ui::panel::{
     Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
     selected_value, translated_choices,
 };
-use crate::i18n::{msgid, tr};
-use crate::session::Api;
 
 const ROLES: [(AccessRole, &str); 4] = [
     (AccessRole::Write, msgid("Editor")),
@@ -72,7 +79,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
     invite.add_css_class("suggested-action");
     let token =
         panel.button(tr("Create API token"), tr("Create API token"), async |panel| panel.add(true).await);
-    let buttons = wrap_box([invite, token]);
+    let buttons = wrap_box([invite, token, panel.groups_button(), panel.guest_links_button()]);
     buttons.set_halign(gtk::Align::Start);
     buttons.set_margin_top(12);
     form.add(&buttons);
@@ -135,6 +142,8 @@ impl Panel<MembersDialog> {
         });
         let sessions = self.sessions_button(id, name);
         sessions.set_visible(*state == MemberState::Active);
+        let tokens = self.tokens_button(id, name, false);
+        tokens.set_visible(*state == MemberState::Active);
         let role = self.setting(
             &tr!("Role for {name}", name),
             (&translated_choices(ROLES), role),
@@ -156,6 +165,7 @@ impl Panel<MembersDialog> {
         let controls = [
             invite.upcast(),
             sessions.upcast(),
+            tokens.upcast(),
             role.upcast(),
             address.upcast(),
             budget.upcast(),

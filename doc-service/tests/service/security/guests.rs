@@ -1,0 +1,81 @@
+//! What guests can see, and the team's rules for their links.
+
+use serde_json::{Value, json};
+
+use crate::support::team::start_fixture;
+use crate::support::tokens::{seconds_from_now, unix_seconds};
+
+const NULL: Value = Value::Null;
+
+#[test]
+fn link_never_allows_sharing_or_deleting() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Plan", "text");
+    let guest = root.create_link(&id, json!({ "role": "write" }));
+    let admin = json!({ "role": "admin" });
+    assert_eq!(root.status(&format!("POST /documents/{id}/links"), admin.clone()), 400);
+    assert_eq!(root.status(&format!("PATCH /documents/{id}/links/{}", guest.id), admin), 400);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn turning_links_off_disconnects_guests_until_they_are_allowed_again() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let id = ana.create_text("Plan", "text");
+    let guest = ana.create_link(&id, json!({ "role": "read" }));
+    let mut socket = guest.open(&id).await;
+    let forbidden = json!({ "allowed": false, "max_days": null });
+    assert_eq!([ana.status("PUT /link-policy", forbidden.clone()), ana.status("GET /links", NULL)], [403; 2]);
+
+    root.request("PUT /link-policy", forbidden);
+    assert_eq!(socket.wait_closed().await.code, 4403);
+    assert_eq!(guest.role(&id), NULL);
+    assert_eq!(ana.status(&format!("POST /documents/{id}/links"), json!({ "role": "read" })), 403);
+    assert_eq!(root.list_field("/links", "title"), ["Plan"]);
+
+    root.request("PUT /link-policy", json!({ "allowed": true, "max_days": null }));
+    assert_eq!(guest.role(&id), "read");
+}
+
+#[test]
+fn limit_on_the_lifetime_applies_to_new_and_existing_links() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Plan", "text");
+    root.create_link(&id, json!({ "role": "read" }));
+    root.request("PUT /link-policy", json!({ "allowed": true, "max_days": 7 }));
+    root.create_link(&id, json!({ "role": "read" }));
+
+    let too_long = json!({ "role": "read", "expires_in": "8d" });
+    assert_eq!(root.status(&format!("POST /documents/{id}/links"), too_long), 400);
+    let expiries = root.list_field("/links", "expires");
+    assert_eq!(expiries.len(), 2);
+    let in_a_week = seconds_from_now(6 * 86_400)..=seconds_from_now(7 * 86_400);
+    assert!(expiries.iter().all(|time| in_a_week.contains(&unix_seconds(time))), "{expiries:?}");
+}
+
+#[test]
+fn viewer_gets_no_comments() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Offer", "The price is 500.");
+    let comment = json!({ "do": "add", "find": "500", "text": "We could go down to 400." });
+    root.request(&format!("POST /documents/{id}/comments"), comment);
+
+    for (role, can_read) in [("read", false), ("comment", true)] {
+        let guest = root.create_link(&id, json!({ "role": role }));
+        let list = guest.try_request(&format!("GET /documents/{id}/comments"), NULL);
+        assert_eq!(list.body.contains("400."), can_read, "{role}: {list:?}");
+        // The file names in a zip archive are not compressed.
+        let docx = guest.try_request(&format!("GET /documents/{id}/content?as=docx"), NULL);
+        assert_eq!(docx.body.contains("word/comments.xml"), can_read, "{role}");
+    }
+}
+
+#[test]
+fn share_warns_about_hidden_text() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Offer", "The price is 500, and `%%` is code.");
+    let has_hidden = || root.get(&format!("/documents/{id}/links"))["has_hidden"].take();
+    assert_eq!(has_hidden(), false);
+    root.append(&id, " %%We could go down to 400.%%");
+    assert_eq!(has_hidden(), true);
+}
