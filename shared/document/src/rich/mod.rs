@@ -31,6 +31,7 @@
 //! - `parse`: reads HTML and Markdown. `blocks`: inserts and replaces blocks. `view`: edits text in place.
 //! - `rewrite`: applies a whole document as changed words. `losses`: what each format cannot represent.
 //! - `rows`: inserts table rows. `formatted_text`: edits a Y.Text with formats and embeds, as in Quill.
+//! - `unused_formats`: deletes the links and other formats that an edit has left without text.
 //! - `outline`: a sanitized, dialect-neutral model, rendered by `html` and `markdown`.
 
 mod blocknote;
@@ -49,6 +50,7 @@ mod prosemirror;
 mod rewrite;
 mod rows;
 mod schema;
+mod unused_formats;
 mod view;
 
 pub use blocks::Placement;
@@ -61,6 +63,7 @@ pub use rows::RowPlacement;
 pub(crate) use rows::insert_row_update;
 use serde::{Deserialize, Serialize};
 use shared::protocol::StateVector;
+pub(crate) use unused_formats::unused_formats_update;
 use utoipa::ToSchema;
 pub use view::RichTextView;
 

@@ -82,6 +82,45 @@ fn plain_text_edit_keeps_quill_images_and_formatting() {
 }
 
 #[test]
+fn deleted_link_leaves_no_url_behind() {
+    const URL: &str = "https://example.org/salaries";
+    let assert_erased = |mut text: TextDocument, delete: &dyn Fn(&mut TextDocument) -> Option<Vec<u8>>| {
+        let has_url =
+            |document: &Document| String::from_utf8_lossy(&document.snapshot().unwrap()).contains(URL);
+        let mut reader = Document::load(DocumentKind::Text, 8, &text.document().snapshot().unwrap()).unwrap();
+        assert!(has_url(&reader));
+        reader.accept(&delete(&mut text).unwrap()).unwrap();
+        assert!(!has_url(&reader));
+        text
+    };
+
+    let markdown = format!("See [this]({URL}), or [**that**](kept).");
+    for text in seeded(&markdown) {
+        let text = assert_erased(text, &|text| {
+            let (view, range) = search(text, "this");
+            text.replace_rich(&view, &[range], "").unwrap()
+        });
+        assert_eq!(doc(&text).to_markdown(), "See , or [**that**](kept).\n");
+    }
+    for text in seeded(&markdown) {
+        assert_erased(text, &|text| {
+            write_as(text, Placement::All, "See, or [**that**](kept).", RichFormat::Markdown).unwrap()
+        });
+    }
+
+    let linked = [
+        NewChild::Letters("See ".into()),
+        NewChild::Format("link".into(), json!(URL)),
+        NewChild::Letters("this".into()),
+        NewChild::Format("link".into(), Value::Null),
+        NewChild::Letters(".\n".into()),
+    ];
+    assert_erased(document_with("content", &linked), &|text| {
+        text.replace_text(&[(find(text, "this"), "")]).unwrap()
+    });
+}
+
+#[test]
 fn letter_that_is_reused_from_a_deleted_line_does_not_bring_its_format() {
     let mut text = quill("Pay tax\nBuy tea#");
     text.replace_text(&[(7..11, ""), (13..15, "oday")]).unwrap();

@@ -26,6 +26,8 @@ pub struct RichTextView {
     text: VisibleText,
     runs: Vec<Run>,
     nodes: Vec<LexicalText>,
+    /// Lexical's links that contain nothing but text nodes.
+    links: HashSet<Id>,
 }
 
 /// Consecutive edits of one client.
@@ -181,11 +183,22 @@ impl RichTextView {
         Some(())
     }
 
-    /// Removes emptied text nodes, and joins their neighbors. Otherwise every open Lexical editor would do so
-    /// concurrently, which duplicates text.
+    /// Removes emptied text nodes and links, and joins their neighbors. Otherwise every open Lexical editor
+    /// would do so concurrently, which duplicates text.
     fn remove_empty_nodes(&self, out: &mut UpdateWriter, lengths: &[usize]) {
+        let mut empty_links = self.links.clone();
+        for (node, _) in self.nodes.iter().zip(lengths).filter(|(_, length)| **length > 0) {
+            empty_links.remove(&node.parent);
+        }
+
         let (mut kept, mut end): (Option<&LexicalText>, _) = (None, 0);
         for (node, length) in self.nodes.iter().zip(lengths).filter(|(node, _)| !node.units.is_empty()) {
+            if empty_links.contains(&node.parent) {
+                out.delete_range(node.parent, 1);
+                kept = kept.filter(|_| end == node.units.start);
+                end = node.units.end;
+                continue;
+            }
             kept = kept.filter(|it| it.parent == node.parent && end == node.units.start);
             if *length == 0
                 || kept.take().is_some_and(|it| it.units.end < end && it.properties == node.properties)
@@ -214,7 +227,12 @@ impl RichTextView {
         tree: &Tree<'_, 'a>,
         roots: &[Root<'a>],
     ) -> Result<RichTextView, RichTextError> {
-        let mut view = RichTextView { text: VisibleText::new(""), runs: Vec::new(), nodes: Vec::new() };
+        let mut view = RichTextView {
+            text: VisibleText::new(""),
+            runs: Vec::new(),
+            nodes: Vec::new(),
+            links: HashSet::new(),
+        };
         for root in roots {
             root.check_readable()?;
             root.shared.child_types().for_each(|block| view.add(tree, block, false));
@@ -226,6 +244,9 @@ impl RichTextView {
         let Some(parent) = node.id else { return };
         let (blocks, mut types) = (tree.items.all(Parent::Type(parent), None), node.child_types());
         self.separate(node);
+        if matches!(node.lexical_type(), Some("link" | "autolink")) && node.child_types().all(is_text_node) {
+            self.links.insert(parent);
+        }
         let mut style = parent;
         for (index, block) in blocks.iter().enumerate() {
             let id = block.id;
@@ -237,7 +258,7 @@ impl RichTextView {
                 _ if tree.items.is_deleted(id) => {}
                 STRING => self.text.splice(self.text.len(), 0, content.text().unwrap_or_default()),
                 TYPE if let Some(child) = types.next() => {
-                    if child.kind == MAP && child.lexical_type() != Some("linebreak") {
+                    if is_text_node(child) {
                         let properties = prosemirror::attributes(child, &ByteBudget::with_limit(0));
                         self.nodes.push(LexicalText { id, parent, properties, units: start..start });
                     } else {
@@ -281,6 +302,10 @@ impl Run {
     fn id_at(&self, unit: usize) -> Id {
         Id { clock: self.first.clock + (unit - self.units.start) as u32, ..self.first }
     }
+}
+
+fn is_text_node(node: &TypeNode<'_>) -> bool {
+    node.kind == MAP && node.lexical_type() != Some("linebreak")
 }
 
 pub(super) fn is_inline(node: &TypeNode<'_>) -> bool {

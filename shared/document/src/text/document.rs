@@ -210,7 +210,7 @@ impl TextDocument {
         content: &rich::RichTextNode,
         format: rich::RichFormat,
     ) -> Result<Option<Vec<u8>>, RichTextError> {
-        self.accept_rich(rich::write_update(&self.document, root, placement, content, format)?)
+        self.accept_replacement(rich::write_update(&self.document, root, placement, content, format)?)
     }
 
     /// Inserts a row into a rich text table. Each cell is inline Markdown.
@@ -238,7 +238,7 @@ impl TextDocument {
         with: &str,
     ) -> Result<Option<Vec<u8>>, RichTextError> {
         let with = normalize_newlines(with);
-        self.accept_rich(view.replace_update(self.document.next_id(), &[(matches, &with)])?)
+        self.accept_replacement(view.replace_update(self.document.next_id(), &[(matches, &with)])?)
     }
 
     /// Replaces sorted, disjoint ranges of [`Self::text_without_embeds`] in one update, for a client that
@@ -255,7 +255,7 @@ impl TextDocument {
         if self.document.non_text_block_count() == 0 {
             return Ok(self.splice_all(splices.iter().rev().cloned())?);
         }
-        self.accept_rich(rich::formatted_text_update(&self.document, splices)?)
+        self.accept_replacement(rich::formatted_text_update(&self.document, splices)?)
     }
 
     /// Applies a JSON Patch to the document's [maps and arrays](crate::data). Returns the update to publish,
@@ -266,6 +266,15 @@ impl TextDocument {
     /// Fails if any operation does. The document is then unchanged, unless it is broken.
     pub fn patch(&mut self, patch: &[serde_json::Value]) -> Result<Option<Vec<u8>>, PatchError> {
         Ok(self.accept_rich(data::patch_update(&self.document, patch)?)?)
+    }
+
+    /// Applies an update that may delete formatted text, and deletes the formats of that text with it.
+    fn accept_replacement(&mut self, update: Vec<u8>) -> Result<Option<Vec<u8>>, RichTextError> {
+        let Some(update) = self.accept_rich(update)? else { return Ok(None) };
+        let Some(cleanup) = self.accept_rich(rich::unused_formats_update(&self.document)?)? else {
+            return Ok(Some(update));
+        };
+        Ok(Some(yrs::merge_updates_v1([update, cleanup]).map_err(|_| EnginePanic)?))
     }
 
     fn accept_rich(&mut self, update: Vec<u8>) -> Result<Option<Vec<u8>>, RichTextError> {
