@@ -12,7 +12,7 @@ use rustidocs_document::users::member::{AuditAction, AuditEntry, TeamMember};
 use rustidocs_runtime::fs;
 
 use super::dialogs::choose_file;
-use super::panel::{Panel, PanelResult, Rows, author_display_name, format_date_time, join_details, row};
+use super::panel::{Panel, PanelResult, Rows, author_label, format_date_time, join_details, row};
 use crate::i18n::tr;
 use crate::session::api::Body;
 use crate::session::url::path_segment;
@@ -92,7 +92,7 @@ fn entry_row(
 ) -> adw::ActionRow {
     let repeats = repeats.map(|count| tr!("repeated {count}×", count)).unwrap_or_default();
     let facts = [&format_date_time(*time), from, detail, document.as_deref().unwrap_or_default(), &repeats];
-    row(&format!("{} {}", author_display_name(by), action_label(*action)), &join_details(&facts), [])
+    row(&format!("{} {}", author_label(by), action_label(*action)), &join_details(&facts), [])
 }
 
 fn action_label(action: AuditAction) -> &'static str {

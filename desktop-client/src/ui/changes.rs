@@ -8,7 +8,7 @@ use relm4::gtk;
 use rustidocs_document::history::schema::{Changes, Contributor, DiffKind, DiffRun, SheetChanges};
 
 use super::accessible::with_accessible_name;
-use super::panel::author_display_name;
+use super::panel::author_label;
 use super::widgets::{hbox, vbox};
 use crate::i18n::tr;
 use crate::session::DocumentHandle;
@@ -52,10 +52,9 @@ fn first_changed_row(sheet: &SheetChanges) -> Option<usize> {
 }
 
 /// Returns the name and color of a run's author, if the run is highlighted.
-fn run_author<'a>(run: &DiffRun, authors: &'a [Contributor]) -> Option<(&'a str, &'a str)> {
-    let known =
-        run.author.and_then(|at| authors.get(at)).map(|by| (author_display_name(&by.author), &by.color[..]));
-    known.or_else(|| is_change(run).then(|| (tr("Someone"), "gray")))
+fn run_author<'a>(run: &DiffRun, authors: &'a [Contributor]) -> Option<(String, &'a str)> {
+    let known = run.author.and_then(|at| authors.get(at)).map(|by| (author_label(&by.author), &by.color[..]));
+    known.or_else(|| is_change(run).then(|| (tr("Someone").to_owned(), "gray")))
 }
 
 /// Renders the added, removed and unchanged text as one document.
@@ -72,7 +71,7 @@ fn document(changes: &Changes, is_markdown: bool, handle: &DocumentHandle) -> Op
         let (tag, _) = tags.entry((run.author, run.change as u8)).or_insert_with(|| {
             let tag = highlight(run.change, color);
             buffer.tag_table().add(&tag);
-            (tag, name.to_owned())
+            (tag, name)
         });
         buffer.apply_tag(&*tag, &buffer.iter_at_offset(start), &buffer.iter_at_offset(end));
     }
@@ -150,7 +149,9 @@ fn cell(runs: &[DiffRun], authors: &[Contributor], width: usize) -> gtk::Label {
     };
     let label = fixed_label(width).xalign(0.0).build();
     label.set_markup(&runs.iter().map(markup).collect::<Vec<String>>().join(" "));
-    label.set_tooltip_text(runs.iter().find_map(|run| run_author(run, authors)).map(|(name, _)| name));
+    label.set_tooltip_text(
+        runs.iter().find_map(|run| run_author(run, authors)).map(|(name, _)| name).as_deref(),
+    );
     label
 }
 

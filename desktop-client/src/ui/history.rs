@@ -16,9 +16,7 @@ use shared::names::DocumentId;
 
 use super::accessible::with_accessible_name;
 use super::adaptive::wrap_box;
-use super::panel::{
-    Panel, PanelResult, author_display_name, format_date_time, join_details, local_time, row,
-};
+use super::panel::{Panel, PanelResult, author_label, format_date_time, join_details, local_time, row};
 use super::widgets::scrolled;
 use super::{changes, dialogs, weak};
 use crate::i18n::tr;
@@ -162,7 +160,7 @@ impl Panel<HistoryDialog> {
         }
         for version in &versions {
             let time = format_date_time(version.time);
-            let authors = version.authors.iter().map(author_display_name).collect::<Vec<_>>();
+            let authors = version.authors.iter().map(author_label).collect::<Vec<_>>();
             let reason = match version.reason {
                 HistoryReason::Start => tr("First version"),
                 HistoryReason::Time => "",
@@ -234,8 +232,7 @@ impl Panel<HistoryDialog> {
         Contributor { author, color }: &Contributor,
         since: String,
     ) -> gtk::Button {
-        let (by, question) =
-            (author.clone(), tr!("Revert edits by {name}", name = author_display_name(author)));
+        let (by, question) = (author.clone(), tr!("Revert edits by {name}", name = author_label(author)));
         let button = self.button("", &question.clone(), async move |panel| {
             let hint = tr("All their edits since this time will be reverted. Other people’s edits \
                  will be kept. Everyone using the same link counts as one author.");
@@ -251,7 +248,7 @@ impl Panel<HistoryDialog> {
             let since = Timestamp::from_seconds(time.to_unix().try_into().unwrap_or(0));
             panel.restore_or_revert("revert", json!({ "author": by, "since": since })).await
         });
-        let [color, name] = [color, author_display_name(author)].map(glib::markup_escape_text);
+        let [color, name] = [color, author_label(author).as_str()].map(glib::markup_escape_text);
         let offer = if *author == Author::default() {
             String::new()
         } else {

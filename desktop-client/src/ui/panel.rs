@@ -198,20 +198,13 @@ pub fn format_date_time(ms: u64) -> String {
     local_time(ms, "%-d %b %Y, %R")
 }
 
-/// Returns an author's display name.
-pub fn author_display_name(author: &Author) -> &str {
-    author.name.as_deref().unwrap_or(if author.link.is_some() {
-        tr("Someone with a link")
-    } else {
-        tr("Someone")
-    })
-}
-
 /// Returns the author's display name, with guests labeled as such. Guests choose their own names, so a guest
 /// can have the same name as a member.
 pub fn author_label(author: &Author) -> String {
     match (&author.link, &author.name) {
         (Some(_), Some(name)) => tr!("{name} (guest)", name),
-        _ => author_display_name(author).to_owned(),
+        (None, Some(name)) => name.clone(),
+        (Some(_), None) => tr("Someone with a link").to_owned(),
+        (None, None) => tr("Someone").to_owned(),
     }
 }

@@ -10,7 +10,7 @@ use rustidocs_document::history::schema::TrashedDocument;
 use serde_json::Value;
 
 use super::dialogs;
-use super::panel::{Panel, PanelResult, Rows, author_display_name, format_date_time, join_details, row};
+use super::panel::{Panel, PanelResult, Rows, author_label, format_date_time, join_details, row};
 use crate::i18n::tr;
 use crate::session::Api;
 use crate::session::url::path_segment;
@@ -61,6 +61,6 @@ impl Panel<Trash> {
                 panel.read().await
             });
         let buttons = [restore, purge].into_iter().filter(|_| is_last).map(Cast::upcast);
-        row(title, &join_details(&[&format_date_time(*deleted), author_display_name(by)]), buttons)
+        row(title, &join_details(&[&format_date_time(*deleted), &author_label(by)]), buttons)
     }
 }

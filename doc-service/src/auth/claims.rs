@@ -238,6 +238,11 @@ impl Claims {
         Author { id, link: self.link.clone(), name }
     }
 
+    /// The author that a token vouches for. Returns `None` if the service runs without sign-in.
+    pub fn verified_author(&self) -> Option<Author> {
+        self.identity.is_some().then(|| self.author())
+    }
+
     /// Converts these permissions to token claims.
     pub fn raw_claims(&self) -> RawClaims {
         let mut raw_claims = RawClaims::new();

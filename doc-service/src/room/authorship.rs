@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use rustidocs_document::users::Author;
-use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::users::collaborator::{Collaborator, without_guest_mark};
 use serde::Deserialize;
 use shared::protocol::awareness;
 
@@ -41,9 +41,10 @@ impl Authorship {
         if !self.is_named
             && let Ok([report]) = awareness::decode(update).as_deref()
             && let Ok(State { user }) = serde_json::from_str(report.state)
-            && self.author.name.as_ref() != Some(&user.name)
+            && let name = without_guest_mark(&user.name)
+            && self.author.name.as_deref() != Some(name)
         {
-            self.author.name = Some(Collaborator::new(&user.name, None).name);
+            self.author.name = Some(Collaborator::new(name, None).name);
             self.encoded = self.author.encode().into();
         }
     }

@@ -99,8 +99,7 @@ impl Service {
 }
 
 fn summary(InboxItem { kind, by, title, document, .. }: &InboxItem) -> String {
-    let guest = if by.link.is_some() { " (guest)" } else { "" };
-    let name = format!("{}{guest}", by.name.as_deref().unwrap_or("Someone"));
+    let name = by.shown_name("Someone");
     match kind {
         InboxKind::Mention => format!("{name} mentioned you in “{title}”"),
         InboxKind::Reply => format!("{name} replied in “{title}”"),

@@ -1,6 +1,6 @@
 // Names and colors of the current user and collaborators, as in the desktop app.
 
-import { NAME_CHARS_MAX, PALETTE } from './generated/constants'
+import { GUEST_MARK, NAME_CHARS_MAX, PALETTE } from './generated/constants'
 import { messages } from './messages'
 import { randomId } from './random'
 import { getStored, setStored } from './storage'
@@ -28,9 +28,12 @@ export function createUser(name: unknown, color?: unknown): User {
   return { name: shown, color: isColor ? color.toLowerCase() : paletteColor(shown) }
 }
 
+/** Removes the mark that the service appends to a guest's name. */
+const withoutGuestMark = (name: string): string => (name.endsWith(GUEST_MARK) ? name.slice(0, -GUEST_MARK.length) : name)
+
 /** Returns the initials for a user's avatar. */
 export function initials({ name }: User): string {
-  const parts = name.split(/\s+/).filter(Boolean)
+  const parts = withoutGuestMark(name).split(/\s+/).filter(Boolean)
   const last = parts.length > 1 ? parts.at(-1) : undefined
   return [parts[0], last]
     .map(part => (part === undefined ? '' : [...part][0]))
@@ -40,7 +43,7 @@ export function initials({ name }: User): string {
 
 /** Returns a key that is the same in all of a user's tabs and windows. */
 export const userKey = ({ id, device, color, name }: User): string =>
-  id === undefined ? `guest ${device ?? color} ${name}` : `account ${id}`
+  id === undefined ? `guest ${device ?? color} ${withoutGuestMark(name)}` : `account ${id}`
 
 /** Returns this browser's random id. */
 export function deviceId(): string {

@@ -15,7 +15,7 @@ use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 use crate::ui::accessible::{menu_button, with_accessible_name};
-use crate::ui::panel::{author_display_name, author_label, format_date_time};
+use crate::ui::panel::{author_label, format_date_time};
 
 /// The data shown on a thread's card.
 pub(super) struct Card {
@@ -142,7 +142,7 @@ impl Card {
                 None => Part::Text { text: comment.text.clone(), is_selectable: self.is_active },
             });
             if !comment.mentions.is_empty() {
-                let names = comment.mentions.iter().map(author_display_name).collect::<Vec<_>>().join(", ");
+                let names = comment.mentions.iter().map(author_label).collect::<Vec<_>>().join(", ");
                 parts.push(Part::Note {
                     text: tr!("Mentions {names}", names),
                     classes: &["caption", "accent"],

@@ -9,6 +9,7 @@
 //! the console.
 
 use bytes::Bytes;
+use rustidocs_document::users::Author;
 use rustidocs_document::validate;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::error_code::ErrorCode;
@@ -17,7 +18,7 @@ use shared::protocol::awareness::{self, AwarenessEntry};
 use shared::protocol::{InvalidMessage, Message, StateVector};
 
 use super::identity;
-use crate::auth::{Identity, Permissions};
+use crate::auth::Permissions;
 use crate::room::sync_status::{SYNC_STATUS_BYTES_MAX, is_sync_status};
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit, presence};
 use crate::runtime::outbox::{CloseReason, keepalive_message};
@@ -69,7 +70,7 @@ pub enum Output {
 pub struct ConnectionState {
     pub(super) permissions: Permissions,
     /// The user, if identified by a token.
-    pub(super) identity: Option<Identity>,
+    pub(super) identity: Option<Author>,
     rate: RateLimiter,
     /// Earliest time for the next query.
     asks_after: Instant,
@@ -87,7 +88,7 @@ pub struct ConnectionState {
 
 impl ConnectionState {
     /// Creates the state for a newly connected client.
-    pub fn new(permissions: Permissions, identity: Option<Identity>, now: Instant) -> ConnectionState {
+    pub fn new(permissions: Permissions, identity: Option<Author>, now: Instant) -> ConnectionState {
         ConnectionState {
             permissions,
             identity,
@@ -416,7 +417,7 @@ mod tests {
     fn awareness_uses_name_from_token() {
         let now = Instant::now();
         let mut seen = Vec::new();
-        let ben = Identity { name: Some("Ben".into()), id: None };
+        let ben = Author { name: Some("Ben".into()), ..Author::default() };
         let state = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let lie = Message::Awareness(&state(r#"{"user":{"name":"Boss"}}"#)).encode();
         ConnectionState::new(WRITER, Some(ben), now)

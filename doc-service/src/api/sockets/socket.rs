@@ -178,7 +178,7 @@ async fn read(
     stream: &mut SplitStream<WebSocket>,
     authorization: &Authorization,
 ) -> Option<CloseReason> {
-    let identity = authorization.claims().identity.clone();
+    let identity = authorization.claims().verified_author();
     let mut connection = ConnectionState::new(authorization.permissions(), identity, Instant::now());
     let mut timer = pin!(sleep_until(connection.next_tick()));
     let mut outputs = Vec::new();

@@ -48,8 +48,8 @@ impl Attendance {
 /// Builds the collaborator entry for an API client. The entry includes the account, so a member who also has
 /// the document open is only listed once.
 fn collaborator(author: &Author) -> Collaborator {
-    let Author { id, name, .. } = named_author(author.clone());
-    Collaborator::new(&name.unwrap_or_default(), None).with_identity(id.as_deref(), None)
+    let author = named_author(author.clone());
+    Collaborator::new(&author.shown_name(""), None).with_identity(author.id.as_deref(), None)
 }
 
 #[cfg(test)]

@@ -526,7 +526,7 @@ impl SaveJob {
         let note = Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string());
         let note = note.arg("bytes").arg(self.stored_bytes.to_string());
         let Some(last) = edits.last() else { return Ok(note) };
-        let changed_by = Author::decode(&last.author).and_then(|author| author.name).unwrap_or_default();
+        let changed_by = Author::decode(&last.author).map(|author| author.shown_name("")).unwrap_or_default();
         Ok(note.arg("changed_by").arg(changed_by))
     }
 

@@ -1,6 +1,7 @@
 // Panel cards for threads and rejected commands.
 
-import type { AccessRole, Author, Comment, Thread } from '../generated/http'
+import type { AccessRole, Comment, Thread } from '../generated/http'
+import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { type Child, h, setAttribute } from '../ui/dom'
@@ -141,10 +142,4 @@ function decisions({ thread, place, role }: Card): Array<'resolve' | 'reopen' | 
   if (state !== 'open') return ['reopen']
   if (suggestion === undefined) return ['resolve']
   return place?.changed === false ? ['accept', 'reject'] : ['reject']
-}
-
-/** Guests choose their own names, which could match a member's. */
-function nameOf({ name, link }: Author): string {
-  if (link == null) return name ?? messages.someone
-  return name == null ? messages.history.aLink : labels.guest(name)
 }

@@ -10,6 +10,7 @@ export const ENCODINGS = ["UTF-8","windows-1252","windows-1250","windows-1251","
 export const FILE_BYTES_MAX = 33554432
 export const FORMULA_BYTES_MAX = 8192
 export const IMPORT_EXTENSIONS = ["md","markdown","txt","html","htm","docx","zip","xlsx","xlsm","xls","xlsb","ods","csv","tsv","tab"]
+export const GUEST_MARK = " (guest)"
 export const NAME_CHARS_MAX = 64
 export const PAGE_ITEMS_MAX = 1000
 export const PALETTE = ["#5e6c84","#26a269","#c64600","#a51d2d","#813d9c","#865e3c","#007c8a","#9a1a6b","#5a6b00"]

@@ -28,7 +28,6 @@ export const comments = {
   save: tr('Save'),
   mention: tr('Mention someone'),
   mentions: (names: string) => tr('Mentions {names}', { names }),
-  guest: (name: string) => tr('{name} (guest)', { name }),
   send: tr('Send'),
   unsent: tr('Not sent yet'),
   notSent: (count: number) => trn('{count} comment not sent', '{count} comments not sent', count),

@@ -92,6 +92,7 @@ export const messages = {
   useName: tr('Save name'),
   nameIsFixed: tr('This name comes from your account or sharing link.'),
   someone: tr('Someone'),
+  guestNamed: (name: string) => tr('{name} (guest)', { name }),
   guest: (number: number) => tr('Guest {number}', { number }),
   whoIsHere: (names: string[]) => {
     const [first, last] = [names.slice(0, -1).join(', '), names.at(-1)]

@@ -125,7 +125,6 @@ export const team = {
       open: tr('Open'),
       dismiss: tr('Dismiss'),
       grant: tr('Give access'),
-      guest: (name: string) => tr('{name} (guest)', { name }),
       kinds: {
         mention: (name: string, title: string) => tr('{name} mentioned you in “{title}”', { name, title }),
         reply: (name: string, title: string) => tr('{name} replied in “{title}”', { name, title }),

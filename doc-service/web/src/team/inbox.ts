@@ -19,7 +19,7 @@ export const readInbox = async (): Promise<InboxItem[]> => (await requestAll<Inb
 export function openInbox(openFolder: (path: string) => void, onChange: () => void): void {
   const [attempts, list] = [new RequestRunner(), h('ul', { class: 'entries', 'aria-label': labels.title })]
   const row = ({ id, time, kind, by, title, document, role }: InboxItem): HTMLElement => {
-    const summary = labels.kinds[kind](by.link != null && by.name != null ? labels.guest(by.name) : nameOf(by), title)
+    const summary = labels.kinds[kind](nameOf(by), title)
     const finish = async (method: string, path = ''): Promise<void> => {
       await request(method, `/inbox/${id}${path}`)
       onChange()

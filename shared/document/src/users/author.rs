@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::collaborator::with_guest_mark;
+
 /// The user or API client that sent an edit. None of the fields are taken from the edit itself.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -25,6 +27,13 @@ impl Author {
     pub fn is_same_as(&self, other: &Author) -> bool {
         (&self.id, &self.link) == (&other.id, &other.link)
             && (self.id.is_some() || self.link.is_some() || self.name == other.name)
+    }
+
+    /// Returns the name under which others see this author, who calls themselves `own_name`. The name from
+    /// the token takes precedence, and a guest's name is marked.
+    pub fn shown_name(&self, own_name: &str) -> String {
+        let name = self.name.as_deref().unwrap_or(own_name);
+        if self.link.is_some() { with_guest_mark(name) } else { name.to_owned() }
     }
 
     /// Serializes to JSON. Returns an empty buffer if nothing is known about the author.

@@ -10,6 +10,9 @@ pub const PALETTE: [&str; 9] =
 /// Maximum display name length in characters.
 pub const NAME_CHARS_MAX: usize = 64;
 
+/// Follows the name of a user who came through a share link. Such a guest can choose a member's name.
+pub const GUEST_MARK: &str = " (guest)";
+
 /// Maximum length of a device id.
 const DEVICE_BYTES_MAX: usize = 64;
 
@@ -53,17 +56,32 @@ impl Collaborator {
     pub fn key(&self) -> String {
         match &self.id {
             Some(id) => format!("account {id}"),
-            None => format!("guest {} {}", self.device.as_ref().unwrap_or(&self.color), self.name),
+            None => {
+                let device = self.device.as_ref().unwrap_or(&self.color);
+                format!("guest {device} {}", without_guest_mark(&self.name))
+            }
         }
     }
 
     /// Returns the initials shown in the avatar, taken from the first and last words of the name.
     pub fn initials(&self) -> String {
-        let mut words = self.name.split_whitespace().filter_map(|word| word.chars().next());
+        let mut words =
+            without_guest_mark(&self.name).split_whitespace().filter_map(|word| word.chars().next());
         let first = words.next();
         let last = words.next_back();
         first.into_iter().chain(last).flat_map(char::to_uppercase).collect()
     }
+}
+
+/// Appends [`GUEST_MARK`] to a name. A long name is shortened, so that clients cannot cut the mark off.
+pub fn with_guest_mark(name: &str) -> String {
+    let name = Collaborator::new(without_guest_mark(name), None).name;
+    name.chars().take(NAME_CHARS_MAX - GUEST_MARK.len()).chain(GUEST_MARK.chars()).collect()
+}
+
+/// Removes [`GUEST_MARK`] from a name that has it.
+pub fn without_guest_mark(name: &str) -> &str {
+    name.strip_suffix(GUEST_MARK).unwrap_or(name)
 }
 
 /// Returns true if the string has the form `#rrggbb`.
@@ -92,5 +110,16 @@ mod tests {
         assert_eq!(person.color, Collaborator::new("Ana Lúcia Souza", None).color);
         assert_eq!(Collaborator::new("Ben", Some("#ABCDEF")).color, "#abcdef");
         assert_eq!(Collaborator::new("\n", None).name, "Someone");
+    }
+
+    #[test]
+    fn guest_mark_survives_a_long_name_and_does_not_change_the_person() {
+        let long = with_guest_mark(&format!("Ana{}Souza", " ".repeat(NAME_CHARS_MAX)));
+        assert!(Collaborator::new(&long, None).name.ends_with(GUEST_MARK));
+        assert_eq!(with_guest_mark("Ana (guest)"), "Ana (guest)");
+
+        let on_laptop = |name: &str| Collaborator::new(name, None).with_identity(None, Some("laptop"));
+        let marked = on_laptop(&with_guest_mark("Ana Souza"));
+        assert_eq!((marked.key(), marked.initials()), (on_laptop("Ana Souza").key(), "AS".to_owned()));
     }
 }

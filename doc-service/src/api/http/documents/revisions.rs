@@ -198,7 +198,7 @@ async fn roll_back(request: &DocumentRequest, write: WriteOp, undone: RevertedEd
     let answer = request.replicas.call(id, call).await?;
 
     let detail = match &undone.by {
-        Some(author) => format!("reverted edits by {}", author.name.as_deref().unwrap_or("somebody")),
+        Some(author) => format!("reverted edits by {}", author.shown_name("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),
     };
     service.auth.audit.record(claims, AuditAction::Restored, Some(id), detail).await;

@@ -35,6 +35,7 @@ fn constants_are_up_to_date() {
         ("FILE_BYTES_MAX", json!(limits::FILE_BYTES_MAX)),
         ("FORMULA_BYTES_MAX", json!(limits::FORMULA_BYTES_MAX)),
         ("IMPORT_EXTENSIONS", json!(extensions::all())),
+        ("GUEST_MARK", json!(collaborator::GUEST_MARK)),
         ("NAME_CHARS_MAX", json!(collaborator::NAME_CHARS_MAX)),
         ("PAGE_ITEMS_MAX", json!(limits::PAGE_ITEMS_MAX)),
         ("PALETTE", json!(collaborator::PALETTE)),

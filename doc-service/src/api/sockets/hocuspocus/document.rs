@@ -194,7 +194,7 @@ impl Document {
         let to_socket = self.to_socket.clone();
         let key = self.key.clone();
         let reason = loop {
-            connection.identity = authorization.claims().identity.clone();
+            connection.identity = authorization.claims().verified_author();
             outbox.push(&[access_message(&authorization)]);
             current_role.send_replace(authorization.changes());
             let changes = Some(authorization.changes());

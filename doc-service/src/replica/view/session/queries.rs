@@ -76,9 +76,9 @@ impl SheetSession {
         match request {
             ViewRequest::Person { name, color, device, locale, year, dark } => {
                 client.stale.charts |= std::mem::replace(&mut client.pictures.is_dark, dark) != dark;
-                let person = Collaborator::new(&name, color.as_deref())
+                let person = Collaborator::new(&client.author.shown_name(&name), color.as_deref())
                     .with_identity(client.author.id.as_deref(), device.as_deref());
-                client.user.name.clone_from(&person.name);
+                client.user.name = Collaborator::new(&name, None).name;
                 self.people.update(client.awareness_id, |present| present.person = person);
                 client.user.context.year = year;
                 if let Some(locale) = locale {
