@@ -18,7 +18,7 @@ pub(crate) enum Completion {
     /// Text has been inserted, but the caret has not moved yet.
     Due,
     /// The editor shows the typed characters, followed by the rest of an entry.
-    Shown { text: String, entry: String },
+    Shown { text: String, typed_chars: usize, entry: String },
 }
 
 impl Binding {
@@ -32,18 +32,31 @@ impl Binding {
                 Completion::None
             });
         }));
-        self.parts
-            .editor
-            .entry()
-            .connect_cursor_position_notify(weak::signal(self, |it| it.complete_entry()));
+        self.parts.editor.entry().connect_cursor_position_notify(weak::signal(self, |binding| {
+            binding.remove_deselected_completion();
+            binding.complete_entry();
+        }));
     }
 
     /// Returns the text to store. A completed entry keeps its own case.
     pub(crate) fn typed_text(&self) -> String {
         let typed = self.parts.text.text();
         match &*self.completion.borrow() {
-            Completion::Shown { text, entry } if *text == typed => entry.clone(),
+            Completion::Shown { text, entry, .. } if *text == typed => entry.clone(),
             _ => typed.into(),
+        }
+    }
+
+    /// GTK deselects the added characters when the field loses the primary selection, which can happen
+    /// between two keystrokes. They would then stay in the cell, behind whatever the user types next.
+    fn remove_deselected_completion(&self) {
+        let field = self.parts.editor.entry();
+        let typed_chars = match &*self.completion.borrow() {
+            Completion::Shown { text, typed_chars, .. } if *text == self.parts.text.text() => *typed_chars,
+            _ => return,
+        };
+        if field.selection_bounds().is_none() && field.position() == typed_chars as i32 {
+            self.parts.text.delete_text(typed_chars as u16, None);
         }
     }
 
@@ -62,7 +75,11 @@ impl Binding {
 
         let rest = String::from_iter(entry.chars().skip(length));
         self.parts.text.insert_text(length as u16, &rest);
-        self.completion.replace(Completion::Shown { text: format!("{typed}{rest}"), entry });
+        self.completion.replace(Completion::Shown {
+            text: format!("{typed}{rest}"),
+            typed_chars: length,
+            entry,
+        });
         editor.entry().select_region(length as i32, -1);
     }
 }

@@ -1,6 +1,7 @@
 //! Tests for formula help, named ranges, and find and replace.
 
 use relm4::gtk::gdk::{Key, ModifierType};
+use relm4::gtk::prelude::*;
 
 use crate::sheet::binding::testing::{SheetFixture, at, range};
 use crate::sheet::cell_editor::CellEditOutcome;
@@ -52,6 +53,22 @@ fn formula_editor_offers_highlighting_and_completion() {
         fixture.type_more("lines");
         fixture.end_edit(CellEditOutcome::Commit(None));
         assert_eq!(fixture.formula_bar_text(), "two\nlines");
+    });
+}
+
+#[test]
+fn suggested_entry_is_not_kept_if_other_text_is_selected_while_typing() {
+    run_on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.type_into("F1", "Carla");
+        fixture.select(Selection::cell(at("F2")));
+        fixture.type_more("C");
+        assert_eq!(fixture.formula_bar_text(), "Carla");
+
+        fixture.binding.parts.editor.entry().primary_clipboard().set_text("selected in another window");
+        fixture.type_more("y");
+        fixture.end_edit(CellEditOutcome::Commit(None));
+        assert_eq!(fixture.text("F2"), "Cy");
     });
 }
 
