@@ -113,6 +113,9 @@ impl MainWindow {
         root.add_action(&toggle);
         let panel = comments.flap.clone();
         add_action(root, "comments", move || panel.set_reveal_flap(!panel.reveals_flap()));
+        if let Some(action) = root.lookup_action("comments") {
+            comments.button.bind_property("visible", &action, "enabled").sync_create().build();
+        }
         relm4::main_application().set_accels_for_action("win.sidebar", &["F9"]);
         let closing = sender.input_sender().clone();
         root.connect_close_request(move |_| {
@@ -155,7 +158,6 @@ impl MainWindow {
         self.status.set_summary("");
         self.share.set_visible(can_share);
         self.enable("share", can_share);
-        self.enable("comments", can_share);
         self.show_undo(false, false);
         self.collapse_sidebar();
     }
@@ -207,7 +209,7 @@ impl MainWindow {
         self.stack.set_visible_child_name(instead);
         self.status.root.set_visible(false);
         self.share.set_visible(false);
-        for action in ["share", "comments", "save-file", "print", "history"] {
+        for action in ["share", "save-file", "print", "history"] {
             self.enable(action, false);
         }
         self.people.hide();

@@ -67,7 +67,9 @@ impl<T: 'static> Panel<T> {
         let panel = Rc::clone(self);
         relm4::spawn_local(async move {
             if let Err(error) = work(&panel).await {
-                panel.toasts.add_toast(adw::Toast::new(&glib::markup_escape_text(&error.to_string())));
+                // A toast's own title would be cut off before the reason.
+                let message = gtk::Label::builder().label(error.to_string()).wrap(true).build();
+                panel.toasts.add_toast(adw::Toast::builder().custom_title(&message).build());
             }
         });
     }
@@ -175,6 +177,16 @@ pub fn selected_value<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T 
 /// Returns the label for a value.
 pub fn label_for<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
     choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, labels)| tr(labels))
+}
+
+/// Makes Enter in a form row click a button. The button's handler can own the row.
+pub fn click_on_enter(row: &adw::EntryRow, button: &gtk::Button) {
+    let button = button.downgrade();
+    row.connect_entry_activated(move |_| {
+        if let Some(button) = button.upgrade() {
+            button.emit_clicked();
+        }
+    });
 }
 
 /// Returns a form row's text, unless it is empty.

@@ -107,8 +107,8 @@ pub fn open(
 ) {
     let page = adw::PreferencesPage::new();
     let form = adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build();
-    let [above, people, below, address] = [(); 4].map(|()| Rows::add_to(&page, ""));
-    let group = address.0.clone();
+    let [warning, above, people, below, address] = [(); 5].map(|()| Rows::add_to(&page, ""));
+    warning.0.add_css_class("warning");
     // Above the form, so that a new link is visible without scrolling.
     let made = Rows::add_to(&page, "");
     page.add(&form);
@@ -154,7 +154,7 @@ pub fn open(
                 set_lifetimes(&end, &lifetimes, policy.max_days);
             }
             let meta: Meta = panel.api.get(&format!("/documents/{}", panel.parts.id)).await?;
-            group.set_description(hidden_content_warning(&meta, has_hidden));
+            warning.set(hidden_content_warning(&meta, has_hidden).map(|text| row(text, "", [])));
             Ok(())
         }
     });
@@ -387,6 +387,8 @@ impl Panel<ShareDialog> {
         });
         add.add_css_class("suggested-action");
         enable_when_chosen(&add, &[&person_widget, &role_widget]);
+        person_widget.set_hexpand(true);
+        role_widget.set_hexpand(true);
         row("", "", [hbox(6, &[&person_widget, &role_widget, &add]).upcast()])
     }
 

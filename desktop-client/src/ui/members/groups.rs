@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::i18n::tr;
 use crate::ui::choices::{Choice, enable_when_chosen};
 use crate::ui::dialogs;
-use crate::ui::panel::{Panel, PanelResult, Rows, entry_text, join_details, row};
+use crate::ui::panel::{Panel, PanelResult, Rows, click_on_enter, entry_text, join_details, row};
 use crate::ui::widgets::hbox;
 
 /// The number of members that the summary of a group names.
@@ -65,6 +65,7 @@ impl Panel<GroupsDialog> {
         }
         name.grab_focus();
 
+        let fields = [name.clone(), source.clone()];
         let create = self.button(tr("Create group"), tr("Create group"), async move |panel| {
             let body = json!({ "name": name.text().trim(), "provider_group": entry_text(&source) });
             panel.api.send_command(Method::POST, "/groups", body).await?;
@@ -72,6 +73,7 @@ impl Panel<GroupsDialog> {
             source.set_text("");
             panel.read().await
         });
+        fields.iter().for_each(|field| click_on_enter(field, &create));
         create.add_css_class("suggested-action");
         create.set_halign(gtk::Align::Start);
         create.set_margin_top(12);
@@ -94,7 +96,9 @@ impl Panel<GroupsDialog> {
         let details = join_details(&[&summary(group, members), &source.unwrap_or_default()]);
         let buttons =
             [self.members_button(group.clone()), self.rename_button(group), self.delete_button(group)];
-        row(&group.name, &details, buttons.map(Cast::upcast))
+        let row = row(&group.name, &details, buttons.map(Cast::upcast));
+        row.set_subtitle_lines(2);
+        row
     }
 
     fn members_button(self: &Rc<Self>, group: Group) -> gtk::Button {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::i18n::{tr, trn};
 use crate::ui::choices::Choice;
-use crate::ui::panel::{Panel, PanelResult, Rows, choice_row, join_details, row, selected_value};
+use crate::ui::panel::{Panel, PanelResult, Rows, click_on_enter, join_details, row, translated_choices};
 use crate::ui::share::{LIMITED_ROLES, in_days, role_and_expiry};
 
 /// The lifetimes that a token can have, in days. The first is the default.
@@ -57,22 +57,23 @@ impl Panel<TokensDialog> {
         let lifetimes = Vec::from_iter(TOKEN_DAYS.into_iter().zip(labels.iter().map(String::as_str)));
         let days = Choice::new(tr("Expires"), &lifetimes, &TOKEN_DAYS[0]);
         let name = adw::EntryRow::builder().title(tr("Name")).build();
-        let role = choice_row(tr("Role"), &LIMITED_ROLES);
+        let role = Choice::new(tr("Role"), &translated_choices(LIMITED_ROLES), &LIMITED_ROLES[0].0);
 
         let form = &self.parts.form;
         form.set_description(Some(tr(
             "A token lets a script or an AI agent work on your behalf. It can’t share or delete documents.",
         )));
         form.add(&name);
-        form.add(&role);
+        form.add(&row(tr("Role"), "", [role.widget.clone().upcast()]));
         form.add(&row(tr("Document"), "", [document.widget.clone().upcast()]));
         form.add(&row(tr("Expires"), "", [days.widget.clone().upcast()]));
         name.grab_focus();
 
+        let field = name.clone();
         let create = self.button(tr("Create token"), tr("Create token"), async move |panel| {
             let body = json!({
                 "name": name.text().trim(),
-                "role": selected_value(&role, &LIMITED_ROLES),
+                "role": role.selected(),
                 "expires_in": days.selected().map(|days| format!("{days}d")),
                 "documents": document.selected().flatten().map(|id| [id]),
             });
@@ -84,6 +85,7 @@ impl Panel<TokensDialog> {
             name.set_text("");
             panel.read().await
         });
+        click_on_enter(&field, &create);
         create.add_css_class("suggested-action");
         create.set_halign(gtk::Align::Start);
         create.set_margin_top(12);
@@ -105,6 +107,7 @@ impl Panel<TokensDialog> {
         let name = tr!("Revoke the token {name}", name = token.name);
         let revoke = self.button(tr("Revoke"), &name, async move |panel| {
             panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
+            panel.parts.made.set([]);
             Box::pin(panel.read()).await
         });
         let scope = match token.documents.len() {

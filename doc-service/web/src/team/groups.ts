@@ -46,6 +46,7 @@ export async function openGroups(): Promise<void> {
     await read()
   })
   create.className = 'primary'
+  create.type = 'submit'
   const fields = h(
     'div',
     { class: 'inviting' },

@@ -18,9 +18,14 @@ export function openTokens(member: string, name: string, isOwn: boolean): void {
   const attempts = new RequestRunner()
   const path = `/members/${member}/tokens`
   const list = h('ul', { class: 'entries', 'aria-label': labels.tokens.title })
+  const made = h('div', { role: 'status' })
   const row = (token: PersonalToken): HTMLElement => {
     const scope = token.documents.length === 0 ? labels.allDocuments : labels.tokens.documents(token.documents.length)
-    const revoke = (): Promise<void> => request('DELETE', `${path}/${token.id}`).then(read)
+    const revoke = async (): Promise<void> => {
+      await request('DELETE', `${path}/${token.id}`)
+      fill(made)
+      await read()
+    }
     const button = attempts.button(messages.revoke, revoke, labels.tokens.revokeOf(token.name))
     return entry(token.name, `${scope} · ${roleAndExpiry(token)}`, button)
   }
@@ -28,17 +33,16 @@ export function openTokens(member: string, name: string, isOwn: boolean): void {
     const { data: tokens } = await requestAll<PersonalTokenPage>(path)
     fill(list, ...tokens.map(row), tokens.length === 0 && entry(labels.tokens.empty, ''))
   }
-  const form = isOwn ? tokenForm(path, attempts, read) : []
+  const form = isOwn ? tokenForm(path, attempts, made, read) : []
   openDialog(labels.tokens.titleOf(name), [...form, attempts.error, list]).className = 'medium'
   void attempts.run(read)
 }
 
-function tokenForm(path: string, attempts: RequestRunner, done: () => Promise<void>): HTMLElement[] {
+function tokenForm(path: string, attempts: RequestRunner, made: HTMLElement, done: () => Promise<void>): HTMLElement[] {
   const name = h('input', { type: 'text', maxlength: 64, autocomplete: 'off' })
   const role = h('select', {}, ...LIMITED_ROLES.map(value => h('option', { value }, messages.roles[value])))
   const scope = h('select', {}, h('option', { value: '' }, labels.allDocuments))
   const expires = h('select', {}, ...TOKEN_DAYS.map(days => h('option', { value: `${days}d` }, labels.inDays(days))))
-  const made = h('div', { role: 'status' })
   void attempts.run(async () => {
     const { data: recent } = await request<DocumentList>('GET', '/documents?view=recent')
     scope.append(...recent.map(({ id, title }) => h('option', { value: id }, title)))
@@ -53,6 +57,7 @@ function tokenForm(path: string, attempts: RequestRunner, done: () => Promise<vo
     await done()
   })
   create.className = 'primary'
+  create.type = 'submit'
   const fields = h(
     'div',
     { class: 'inviting' },
