@@ -42,13 +42,24 @@ pub struct Audit {
     folds: Mutex<BTreeMap<String, Fold>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Fold {
     since: u64,
-    /// The address, document and details of each recorded entry.
-    variants: Vec<(String, Option<String>, String)>,
-    /// The last repeat that was not recorded.
-    folded: Option<AuditEntry>,
+    /// The address, document and details of each recorded entry, and its repeats.
+    variants: BTreeMap<(String, Option<String>, String), Repeats>,
+    /// The actions beyond [`VARIANTS_MAX`].
+    others: Repeats,
+}
+
+/// The last action that was not recorded, with the number of such actions.
+#[derive(Debug, Default)]
+struct Repeats(Option<AuditEntry>);
+
+impl Repeats {
+    fn add(&mut self, entry: AuditEntry) {
+        let earlier = self.0.as_ref().and_then(|last| last.repeats).unwrap_or(0);
+        self.0 = Some(AuditEntry { repeats: Some(earlier + 1), ..entry });
+    }
 }
 
 impl Audit {
@@ -95,12 +106,12 @@ impl Audit {
 
     /// Writes an entry for the repeats of each action whose folding period is over, or of `all` actions.
     pub async fn flush(&self, all: bool) {
-        let (now, mut entries) = (now_ms(), Vec::new());
-        self.folds.lock().retain(|_, fold| {
-            let is_over = all || now.abs_diff(fold.since) >= FOLD_MS;
-            entries.extend(fold.folded.take_if(|_| is_over));
-            !is_over
-        });
+        let now = now_ms();
+        let entries = (self.folds.lock())
+            .extract_if(.., |_, fold| all || now.abs_diff(fold.since) >= FOLD_MS)
+            .flat_map(|(_, fold)| fold.variants.into_values().chain([fold.others]))
+            .filter_map(|repeats| repeats.0)
+            .collect();
         self.write(entries, WAIT_MAX).await;
     }
 
@@ -110,14 +121,18 @@ impl Audit {
         let document = entry.document.as_ref().filter(|_| entry.action != AuditAction::Denied);
         let key = json!([entry.action, entry.by, document]).to_string();
         let mut folds = self.folds.lock();
-        let fold = folds.entry(key).or_insert(Fold { since: entry.time, variants: Vec::new(), folded: None });
+        let fold = folds.entry(key).or_insert_with(|| Fold { since: entry.time, ..Fold::default() });
         let variant = (entry.from.clone(), entry.document.clone(), entry.detail.clone());
-        if fold.variants.len() < VARIANTS_MAX && !fold.variants.contains(&variant) {
-            fold.variants.push(variant);
+        if let Some(repeats) = fold.variants.get_mut(&variant) {
+            repeats.add(entry);
+        } else if fold.variants.len() < VARIANTS_MAX {
+            fold.variants.insert(variant, Repeats::default());
             return Some(entry);
+        } else if entry.action == AuditAction::Denied {
+            fold.others.add(AuditEntry { document: None, detail: "various actions".into(), ..entry });
+        } else {
+            fold.others.add(entry);
         }
-        let earlier = fold.folded.as_ref().and_then(|it| it.repeats).unwrap_or(0);
-        fold.folded = Some(AuditEntry { repeats: Some(earlier + 1), ..entry });
         None
     }
 

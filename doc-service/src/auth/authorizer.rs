@@ -354,7 +354,8 @@ impl Auth {
             }
             TokenScope::Document(_) | TokenScope::Documents(_) if workspace.is_none() => {
                 let id = id.and_then(|id| id.parse().ok()).ok_or(AccessDenied::OutOfScope)?;
-                self.authorize(claims, Action::Edit, Resource::Document(&id)).await?;
+                // The desktop app tries this whenever it opens a link, so it is not logged as a denial.
+                require_at_least(self.role(claims, &id).await?, AccessRole::Write)?;
                 Ok(None)
             }
             TokenScope::Workspace(_)

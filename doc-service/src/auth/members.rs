@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use rustidocs_document::api::Stored;
 use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::users::collaborator::is_deceptive;
 use rustidocs_document::users::member::{Budget, Group, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng::random_id;
@@ -569,12 +570,6 @@ impl MemberCredential {
     pub fn is_valid(&self) -> bool {
         self.expires.is_none_or(|expires| expires > now_secs())
     }
-}
-
-/// Returns true for the invisible letters (Hangul fillers) and the characters that reorder text.
-fn is_deceptive(letter: char) -> bool {
-    matches!(letter, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}')
-        || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 fn read<T: DeserializeOwned>(json: &Value) -> Option<T> {

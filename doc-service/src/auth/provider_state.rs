@@ -118,8 +118,8 @@ impl Team {
 
         let new = &account.member;
         let name = |id: &String| self.groups.get(id).map_or("", |group| group.name.as_str());
-        let joined = new.groups.difference(&old.groups).map(|id| format!("added to {}", name(id)));
-        let left = old.groups.difference(&new.groups).map(|id| format!("removed from {}", name(id)));
+        let joined = new.groups.difference(&old.groups).map(|id| format!("added to group {}", name(id)));
+        let left = old.groups.difference(&new.groups).map(|id| format!("removed from group {}", name(id)));
         let changes = Vec::from_iter(email.into_iter().chain(joined).chain(left));
         (!changes.is_empty()).then(|| format!("{} ({})", old.name, changes.join(", ")))
     }

@@ -54,10 +54,12 @@ impl Auth {
         &self,
         (member, id, pass): &(TeamMember, String, MemberCredential),
     ) -> Option<String> {
-        self.sign(
-            &Claims { pass: Some(id.clone()), expires: pass.expires, ..Claims::unrestricted() }
-                .with_member(member),
-        )
+        let claims = Claims { pass: Some(id.clone()), expires: pass.expires, ..Claims::unrestricted() };
+        let claims = claims.with_member(member);
+        self.sign(&match &pass.token {
+            Some(limits) => claims.limited_to(limits.clone()),
+            None => claims,
+        })
     }
 
     /// Exchanges an invitation for a session. Returns the member and the session token. If single sign-on is

@@ -39,7 +39,7 @@ use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
 use crate::auth::scope::Pattern;
-use crate::auth::{AccessRole, Auth, Claims};
+use crate::auth::{AccessRole, Action, Auth, Claims};
 use crate::store::catalog::{CatalogError, Meta};
 use crate::store::paging::PageQuery;
 
@@ -268,6 +268,8 @@ impl SearchCriteria {
         let matches = (meta.workspace == self.workspace || meta.damaged)
             && self.folder.as_ref().is_none_or(|folder| is_in_folder(&meta.folder, folder))
             && (self.view != DocumentListView::Shared || claims.member().is_some_and(is_shared_with));
-        role_for_listed_document(claims, meta, folders).filter(|_| matches)
+        let action =
+            if self.view == DocumentListView::Comments { Action::ReadComments } else { Action::Read };
+        role_for_listed_document(claims, meta, folders).filter(|role| matches && action.is_allowed_for(*role))
     }
 }

@@ -119,6 +119,11 @@ fn tracks_threads_awaiting_a_reply() {
     let added = ana.request(&post(&id), add.clone());
     assert_eq!(added["thread"]["comments"][0]["mentions"], json!([{ "id": ben.id, "name": "Ben" }]));
     assert_eq!((waiting(), threads(&ben, &id, "for_me")), ([0, 1, 0], json!([true])));
+    let set_role =
+        |role| ana.request(&format!("PATCH /documents/{id}/sharing"), json!({ "people": { &ben.id: role } }));
+    set_role("read");
+    assert_eq!(waiting(), [0, 0, 0], "a viewer cannot read the thread");
+    set_role("comment");
     let resolve = json!({ "do": "resolve", "id": "r", "thread": "a" });
     ana.request(&post(&id), resolve.clone());
     assert_eq!(waiting(), [0, 0, 0]);

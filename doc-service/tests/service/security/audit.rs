@@ -50,3 +50,21 @@ fn denials_are_recorded_but_cannot_flood_the_log() {
     }
     assert!(actions("").len() < 30, "{:?}", actions(""));
 }
+
+#[test]
+fn repeated_denials_are_counted_for_their_own_action_and_document() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));
+    let ids = ["Salaries", "Reviews"].map(|title| ana.create_text(title, "text"));
+    for (id, tries) in ids.iter().zip([3, 2]) {
+        for _ in 0..tries {
+            assert_eq!(eve.status(&format!("GET /documents/{id}"), Value::Null), 403);
+        }
+    }
+
+    for (id, repeats) in ids.iter().zip([2, 1]) {
+        let export = format!("GET /audit/export?user={}&document={id}", eve.id);
+        let csv = root.try_request(&export, Value::Null).body;
+        assert!(csv.contains(&format!(r#""denied","{repeats}","#)), "{csv}");
+    }
+}

@@ -173,7 +173,7 @@ async fn reader_receives_nothing_that_was_deleted_from_a_spreadsheet() {
 async fn reader_receives_nothing_that_was_deleted_from_a_text_document() {
     let (stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "Kept_1 ");
-    let reader = root.create_link(&id, json!({ "role": "read" }));
+    let reader = root.create_link(&id, json!({ "role": "comment" }));
     let events = format!("/documents/{id}/events?token={}", reader.token);
     let first: Value =
         serde_json::from_str(&read_socket(&stage.address(), &events, Vec::new()).await).unwrap();

@@ -1,7 +1,11 @@
 //! What guests can see, and the team's rules for their links.
 
-use serde_json::{Value, json};
+use std::io::{Cursor, read_to_string};
 
+use serde_json::{Value, json};
+use zip::ZipArchive;
+
+use crate::support::http::download;
 use crate::support::team::start_fixture;
 use crate::support::tokens::{seconds_from_now, unix_seconds};
 
@@ -55,7 +59,7 @@ fn limit_on_the_lifetime_applies_to_new_and_existing_links() {
 
 #[test]
 fn viewer_gets_no_comments() {
-    let (_stage, root) = start_fixture(&[]);
+    let (stage, root) = start_fixture(&[]);
     let id = root.create_text("Offer", "The price is 500.");
     let comment = json!({ "do": "add", "find": "500", "text": "We could go down to 400." });
     root.request(&format!("POST /documents/{id}/comments"), comment);
@@ -64,9 +68,10 @@ fn viewer_gets_no_comments() {
         let guest = root.create_link(&id, json!({ "role": role }));
         let list = guest.try_request(&format!("GET /documents/{id}/comments"), NULL);
         assert_eq!(list.body.contains("400."), can_read, "{role}: {list:?}");
-        // The file names in a zip archive are not compressed.
-        let docx = guest.try_request(&format!("GET /documents/{id}/content?as=docx"), NULL);
-        assert_eq!(docx.body.contains("word/comments.xml"), can_read, "{role}");
+        let docx = download(&stage.address(), &format!("/documents/{id}/content?as=docx"), &guest.token);
+        let mut docx = ZipArchive::new(Cursor::new(docx)).unwrap();
+        let comments = read_to_string(docx.by_name("word/comments.xml").unwrap()).unwrap();
+        assert_eq!(comments.contains("400."), can_read, "{role}");
     }
 }
 

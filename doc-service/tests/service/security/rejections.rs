@@ -332,7 +332,7 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
             &admin_token(),
             link(json!({ "role": "owner" })),
             400,
-            "the role must be",
+            "the role of a link must be",
         ),
         row(
             "a time without an end",

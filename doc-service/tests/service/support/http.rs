@@ -69,6 +69,18 @@ pub(crate) fn send_bytes(
     headers: &[(&str, &str)],
     body: &[u8],
 ) -> TestResponse {
+    TestResponse::read(&String::from_utf8_lossy(&exchange(address, (method, path), headers, body)))
+}
+
+/// Downloads a binary file with a token.
+pub(crate) fn download(address: &str, path: &str, token: &str) -> Vec<u8> {
+    let mut answer = exchange(address, ("GET", path), &[("authorization", &format!("Bearer {token}"))], b"");
+    let head_bytes = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n").unwrap();
+    answer.split_off(head_bytes + 4)
+}
+
+/// Sends a request, and returns the whole response.
+fn exchange(address: &str, (method, path): (&str, &str), headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
     let defaults = [("content-type", "application/json"), ("host", address)];
     let defaults = defaults.iter().filter(|(default, _)| headers.iter().all(|(name, _)| name != default));
     let length = body.len();
@@ -83,5 +95,5 @@ pub(crate) fn send_bytes(
     stream.write_all(&[request.as_bytes(), b"\r\n", body].concat()).unwrap();
     let mut answer = Vec::with_capacity(8 * 1024);
     stream.read_to_end(&mut answer).unwrap();
-    TestResponse::read(&String::from_utf8_lossy(&answer))
+    answer
 }

@@ -73,9 +73,15 @@ impl Collaborator {
     }
 }
 
-/// Appends [`GUEST_MARK`] to a name. A long name is shortened, so that clients cannot cut the mark off.
+/// Returns true for the invisible letters (Hangul fillers) and the characters that reorder text.
+pub fn is_deceptive(letter: char) -> bool {
+    matches!(letter, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}')
+        || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Appends [`GUEST_MARK`] to a name. The name is shortened and cleaned, so that it cannot hide the mark.
 pub fn with_guest_mark(name: &str) -> String {
-    let name = Collaborator::new(without_guest_mark(name), None).name;
+    let name = Collaborator::new(&without_guest_mark(name).replace(is_deceptive, ""), None).name;
     name.chars().take(NAME_CHARS_MAX - GUEST_MARK.len()).chain(GUEST_MARK.chars()).collect()
 }
 
@@ -116,7 +122,7 @@ mod tests {
     fn guest_mark_survives_a_long_name_and_does_not_change_the_person() {
         let long = with_guest_mark(&format!("Ana{}Souza", " ".repeat(NAME_CHARS_MAX)));
         assert!(Collaborator::new(&long, None).name.ends_with(GUEST_MARK));
-        assert_eq!(with_guest_mark("Ana (guest)"), "Ana (guest)");
+        assert_eq!(["Ana (guest)", "Ana\u{202e}"].map(with_guest_mark), ["Ana (guest)"; 2]);
 
         let on_laptop = |name: &str| Collaborator::new(name, None).with_identity(None, Some("laptop"));
         let marked = on_laptop(&with_guest_mark("Ana Souza"));

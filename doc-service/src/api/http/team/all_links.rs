@@ -107,7 +107,13 @@ pub async fn write_policy(
     };
     service.auth.members.update(set).await?;
     service.auth.broadcast_permission_change(PermissionChange::All).await;
-    service.auth.audit.record(&claims, AuditAction::ChangedLinkPolicy, None, serde_json::json!(new)).await;
+    let detail = match (new.allowed, new.max_days) {
+        (false, _) => "not allowed".to_owned(),
+        (true, None) => "allowed, without a time limit".to_owned(),
+        (true, Some(1)) => "allowed for 1 day".to_owned(),
+        (true, Some(days)) => format!("allowed for {days} days"),
+    };
+    service.auth.audit.record(&claims, AuditAction::ChangedLinkPolicy, None, detail).await;
     Ok(Json(new))
 }
 

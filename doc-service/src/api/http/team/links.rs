@@ -201,9 +201,9 @@ fn allowed_lifetime(policy: &LinkPolicy, wanted: Option<&str>) -> HttpResult<Opt
     }
     let wanted = wanted.map(lifetime::parse_seconds).transpose().map_err(HttpError::bad_request)?;
     match policy.max_days {
-        Some(days) if wanted > policy.lifetime_max() => {
-            Err(HttpError::bad_request(format!("an administrator has limited share links to {days} days")))
-        }
+        Some(days) if wanted > policy.lifetime_max() => Err(HttpError::bad_request(format!(
+            "an administrator has limited the lifetime of share links to {days}d"
+        ))),
         _ => Ok(wanted.or(policy.lifetime_max())),
     }
 }

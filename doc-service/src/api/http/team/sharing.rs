@@ -343,7 +343,7 @@ fn validate(
     let owner = Some(&sharing.owner).filter(|owner| !(keeps_owner && owner.is_empty()));
     let people = sharing.people.keys().filter(|id| !team.groups.contains_key(*id));
     if let Some(id) = owner.into_iter().chain(people).find(|id| !team.accounts.contains_key(*id)) {
-        return Err(CatalogError::rejected(format!("member {id:?} not found")));
+        return Err(CatalogError::rejected(format!("member or group {id:?} not found")));
     }
     Ok(sharing)
 }

@@ -314,7 +314,7 @@ async fn permissions_apply_to_spreadsheets_in_the_web_app() {
     ana.wait_for_text("A1", "1").await;
     ana.wait("Ana sees Ben", |ana| {
         let seen = json!(ana.latest).to_string();
-        seen.contains("\"Ben\"") && !seen.contains("boss")
+        seen.contains("\"Ben (guest)\"") && !seen.contains("boss")
     })
     .await;
     assert_eq!(ask("PATCH", &link_path, Some(json!({ "role": "comment" }))).status, 200);
