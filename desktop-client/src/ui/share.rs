@@ -108,7 +108,6 @@ pub fn open(
     let page = adw::PreferencesPage::new();
     let form = adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build();
     let [warning, above, people, below, address] = [(); 5].map(|()| Rows::add_to(&page, ""));
-    warning.0.add_css_class("warning");
     // Above the form, so that a new link is visible without scrolling.
     let made = Rows::add_to(&page, "");
     page.add(&form);
@@ -154,7 +153,7 @@ pub fn open(
                 set_lifetimes(&end, &lifetimes, policy.max_days);
             }
             let meta: Meta = panel.api.get(&format!("/documents/{}", panel.parts.id)).await?;
-            warning.set(hidden_content_warning(&meta, has_hidden).map(|text| row(text, "", [])));
+            warning.set(hidden_content_warning(&meta, has_hidden).map(warning_row));
             Ok(())
         }
     });
@@ -217,6 +216,13 @@ fn hidden_content_warning(meta: &Meta, has_hidden: bool) -> Option<&'static str>
         ),
         _ => return None,
     })
+}
+
+fn warning_row(text: &str) -> adw::ActionRow {
+    let row = row(text, "", []);
+    row.add_prefix(&gtk::Image::from_icon_name("dialog-warning-symbolic"));
+    row.add_css_class("warning");
+    row
 }
 
 /// Opens the dialog for a folder.
@@ -389,7 +395,10 @@ impl Panel<ShareDialog> {
         enable_when_chosen(&add, &[&person_widget, &role_widget]);
         person_widget.set_hexpand(true);
         role_widget.set_hexpand(true);
-        row("", "", [hbox(6, &[&person_widget, &role_widget, &add]).upcast()])
+        let controls = hbox(6, &[&person_widget, &role_widget, &add]);
+        // The style of a row's own content, which these controls replace so that they get the full width.
+        controls.add_css_class("header");
+        adw::ActionRow::builder().child(&controls).build()
     }
 
     /// Grants a permission to a member, a group or everyone. Other grants stay as they are.
