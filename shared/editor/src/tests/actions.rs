@@ -183,6 +183,20 @@ fn moving_the_header_of_a_table_conflicts_with_deleting_a_record() {
 }
 
 #[test]
+fn pasting_a_total_into_a_list_conflicts_with_a_sort() {
+    let total = [typing("C6", "=SUM(C4:C5)")];
+    let sort = [json!({"do": "sort", "range": "A1:C4", "by": [{"column": "A"}], "header": true})];
+    let paste = [json!({"do": "copy", "range": "C6"}), json!({"do": "paste", "range": "C4", "text": ""})];
+    assert_clash(&merge(&total, &sort, &paste), ActionKind::Sort);
+}
+
+#[test]
+fn total_below_a_table_conflicts_with_a_record_in_its_row() {
+    let table = [json!({"do": "make_table", "range": "A1:C4"})];
+    assert_clash(&merge(&table, &[typing("C5", "=SUM(C2:C4)")], &[typing("A5", "oil")]), ActionKind::Formula);
+}
+
+#[test]
 fn deleting_the_header_conflicts_with_a_sort() {
     let sort = [json!({"do": "sort", "range": "A1:C4", "by": [{"column": "A"}], "header": true})];
     let delete = |range: &str| [json!({"do": "delete", "range": range, "axis": "rows"})];

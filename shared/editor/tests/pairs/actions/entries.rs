@@ -95,10 +95,14 @@ pub(super) fn total(scene: &mut Scene) -> Option<Action> {
 
     Some(Action::entry(move |aim| {
         aim.touch(seen_cell);
-        let numbers = aim.range(list.records().column(col))?;
+        let mut numbers = aim.range(list.records().column(col))?;
         let current = aim.trail.list(list).ok_or(Miss::Gone)?;
         let below_list = Place { col: aim.list_column(list, col)?, ..current.next_row().first };
         let cell = if aim.reading.is_piecewise { aim.cell(seen_cell)? } else { below_list };
+        // The list may have grown into the total's row, but nobody means a total to include itself.
+        if numbers.last == cell && numbers.first != cell {
+            numbers.last.row -= 1;
+        }
         if uses_auto_sum && aim.is_original() {
             aim.on_range(cell, json!({"do": "auto_sum"}));
         } else {

@@ -97,6 +97,11 @@ pub(super) fn delete(scene: &mut Scene) -> Option<Action> {
         aim.touch(list.area.row(seen_row).first.line(Axis::Row).area());
         let row = aim.record(list, seen_row)?;
         let current = aim.trail.list(list).ok_or(Miss::Gone)?;
+        // The API cannot address the record if the other user has overwritten the list's header.
+        if aim.reading.is_piecewise && !aim.is_original() {
+            aim.on_line(current.area.row(row).first.line(Axis::Row), json!({"do": "delete"}));
+            return Ok(());
+        }
         let command = json!({"do": "delete_records", "ids": [record_id(aim, current, row)]});
         on_list(aim, current, command);
         Ok(())

@@ -186,8 +186,26 @@ impl SheetDocument {
             Cell::Formula(stored) if references(stored).any(|it| it.sheet.is_some()) => Some(stored.clone()),
             _ => None,
         });
-        for stored in [outward.next(), outward.next_back()].into_iter().flatten() {
+        let outward = [outward.next(), outward.next_back()];
+        // The same goes for the rows that a copied total covers, and it can turn a record into a total row.
+        let spans_rows = |reference: StoredReference<'_>| {
+            reference.sheet.is_none()
+                && reference.last.is_some()
+                && current_address(here, &reference).is_some_and(|it| CellRange::from(&it).rows() > 1)
+        };
+        let is_total = |at: &Position| match here.cell_at(at.row, at.col) {
+            Some(Cell::Formula(stored)) => references(stored).any(spans_rows),
+            _ => false,
+        };
+        let totals = bounding_range(styles.iter().map(|(at, _)| *at).filter(is_total));
+
+        for stored in outward.into_iter().flatten() {
             self.add_reference_steps(StepKind::FixedReference, &stored, sheet);
+        }
+        if let Some(range) = totals {
+            // With the row above, it is the end of a list, which a new record can follow.
+            let with_row_above = CellRange { first_row: range.first_row.saturating_sub(1), ..range };
+            self.add_step(StepKind::FixedReference, sheet, with_row_above);
         }
 
         // A style belongs to the copied value, even where it changes nothing.

@@ -95,6 +95,12 @@ impl Step {
             && ends.is_some_and(|(deleted, sorted)| sheet.rows.comes_before(deleted[0], sorted[0]))
     }
 
+    /// Returns true if a sort has held one end of the step's columns in place, but not the other.
+    fn is_split_by_sort(&self, sheet: &Sheet) -> bool {
+        self.range(sheet)
+            .is_some_and(|it| sheet.is_beside_sorts(it.first_col) != sheet.is_beside_sorts(it.last_col))
+    }
+
     /// Returns true if a cell is in a new record directly below the step's range.
     fn is_followed_by(&self, sheet: &Sheet, range: CellRange, at: Position) -> bool {
         let slot = || sheet.rows.slot_at(at.row).map(|slot| sheet.rows.id(slot));
@@ -134,7 +140,10 @@ impl SheetDocument {
                 return self.clash_of_names(one, other);
             }
             let sheet = self.workbook.sheet(&one.sheet).filter(|_| one.sheet == other.sheet)?;
-            let [rows, cols] = [Axis::Row, Axis::Col].map(|axis| one.overlaps_along(other, sheet, axis));
+            // Two moves can separate each other's ends, which hides that they overlapped.
+            let are_moves = [one, other].iter().all(|step| matches!(step.kind, Move | MoveRecords));
+            let [rows, cols] =
+                [Axis::Row, Axis::Col].map(|axis| are_moves || one.overlaps_along(other, sheet, axis));
             // `action` is all the steps of the one that `one` belongs to.
             let conflicts = |one: &Step, action: &[Step], other: &Step| {
                 let is_listed =
@@ -143,6 +152,7 @@ impl SheetDocument {
                     || cols && matches!(one.kind, Cut | Paste) && disrupts_cut(other, action)
                     || matches!(other.kind, Sort | SortPart) && one.deletes_header_of(other, sheet)
                     || other.kind == SortPart && self.hides_imported_cell(sheet, one)
+                    || (one.kind, other.kind) == (Format, SortPart) && one.is_split_by_sort(sheet)
             };
             if !rows || !conflicts(one, steps, other) && !conflicts(other, others, one) {
                 return None;
@@ -218,9 +228,16 @@ impl SheetDocument {
                 return None;
             }
             let range = step.range(sheet)?;
-            let (at, _) = writes
-                .iter()
-                .find(|(at, write)| self.conflicts_with_write(sheet, step, range, *at, write))?;
+            let conflicts_with_undo = |at: Position, write: &CellWrite<'_>| match step.kind {
+                // A record that is restored below an existing table does not join it.
+                Table => write.has_value && step.is_followed_by(sheet, range, at),
+                Reanchor => range.contains((at.row, at.col)),
+                _ => false,
+            };
+            let (at, _) = writes.iter().find(|(at, write)| {
+                self.conflicts_with_write(sheet, step, range, *at, write)
+                    || own_kind == ActionKind::Undo && conflicts_with_undo(*at, write)
+            })?;
             // Each user's record conflicts with the other's, which is one thing to check.
             let at = if step.kind == NewRecord { range.top_left() } else { *at };
             Some(Overlap { sheet: id.clone(), at, kinds: [step.shown_kind(), own_kind] })
@@ -255,7 +272,9 @@ impl SheetDocument {
                 Cut => step.is_reverted || !write.has_value || is_entry,
                 Paste => {
                     let is_inserted = sheet.rows.is_inserted(at.row) || sheet.cols.is_inserted(at.col);
-                    step.is_reverted || is_rewritten || is_entry && is_inserted
+                    // A formula whose references have followed the cut can end up in its own range.
+                    let is_misplaced = is_inserted || sheet.refers_to_itself(at.row, at.col);
+                    step.is_reverted || is_rewritten || is_entry && is_misplaced
                 }
                 RemoveRecords | Separate => true,
                 Header => is_entry && matches!(sheet.cell_at(at.row, at.col), Some(Cell::Formula(_))),
@@ -275,6 +294,11 @@ impl SheetDocument {
             RemoveRecords | RemoveDuplicates => {
                 is_entry && at.row == range.last_row + 1 && sheet.is_in_list(range, at.col)
             }
+            // The new table has grown over a row that was no new record, such as its total.
+            Table if at.row == range.last_row + 1 && step.next_row.is_some() => {
+                is_entry
+                    && sheet.tables.iter().any(|it| it.range.overlaps(&range) && it.range.last_row >= at.row)
+            }
             Table => is_entry && is_in_rows && at.col == range.last_col + 1,
             // A new record has copied the old formulas.
             Overwrite => {
@@ -282,6 +306,10 @@ impl SheetDocument {
                     && is_entry
                     && (range.first_col..=range.last_col).contains(&at.col)
                     && step.is_followed_by(sheet, range, at)
+            }
+            // The record has made a table grow over its total.
+            Reference if at.row == range.last_row + 1 && sheet.refers_to_itself(at.row, range.first_col) => {
+                is_filled
             }
             // In a table, these grow by themselves.
             Reference | Attach | DropDown if sheet.grows_with_table(range, at.row) => false,
@@ -313,6 +341,15 @@ impl Sheet {
     fn grows_with_table(&self, range: CellRange, row: usize) -> bool {
         let grown = CellRange { last_row: row.max(range.last_row), ..range };
         [range, grown].into_iter().any(|range| self.growth_tag(range).is_some())
+    }
+
+    /// Returns true if a cell has a formula that refers to that cell.
+    fn refers_to_itself(&self, row: usize, col: usize) -> bool {
+        let Some(Cell::Formula(stored)) = self.cell_at(row, col) else { return false };
+        references(stored)
+            .filter(|reference| reference.sheet.is_none())
+            .filter_map(|reference| current_address(self, &reference))
+            .any(|address| CellRange::from(&address).contains((row, col)))
     }
 
     /// Returns true if a sort has left a column in place.
