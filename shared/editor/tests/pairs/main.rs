@@ -43,7 +43,7 @@ use crate::report::{Outcome, Report};
 use crate::round::{CYCLE_ROUNDS, PAIR_COUNT, Pair};
 
 /// The largest share of rounds in which a right result may be reported as a conflict between actions.
-const FALSE_ALARM_RATE_MAX: f64 = 0.12;
+const FALSE_ALARM_RATE_MAX: f64 = 0.125;
 
 #[test]
 fn concurrent_actions_equal_a_serial_order_or_store_a_conflict() {

@@ -61,7 +61,7 @@ fn conflict_in_same_rows(one: &Step, other: &Step) -> bool {
     match (one.kind, other.kind) {
         // A sort moves entire rows, and then holds the neighboring columns in place.
         (SortPart | RemoveRecords, SortPart | RemoveRecords | Cut | Paste) => true,
-        (Sort | SortPart, Merge) => true,
+        (Sort | SortPart, Merge | FixedReference) => true,
         (RemoveDuplicates | RemoveRecords, Format | Note) => true,
         (Cut, Fill) => one.is_reverted,
         _ => false,
@@ -219,7 +219,7 @@ impl SheetDocument {
             owner.and_then(|action| action.steps.first()).map_or(ActionKind::Edit, Step::shown_kind);
 
         steps.iter().find_map(|step| {
-            if step.kind == RemoveRecords
+            if (step.kind == RemoveRecords || step.kind == Merge && step.is_reverted)
                 && let Some((at, _)) = writes.iter().find(|(at, _)| self.refers_to(sheet, *at, step))
             {
                 return Some(Overlap { sheet: id.clone(), at: *at, kinds: [step.shown_kind(), own_kind] });
@@ -269,11 +269,11 @@ impl SheetDocument {
             // Another user's automatic rewrite may have replaced the step's own change to the cell.
             let is_rewritten = write.is_rewrite && is_filled;
             return match step.kind {
-                Cut => step.is_reverted || !write.has_value || is_entry,
+                Cut => step.is_reverted || !write.has_value || is_filled,
                 Paste => {
                     let is_inserted = sheet.rows.is_inserted(at.row) || sheet.cols.is_inserted(at.col);
-                    // A formula whose references have followed the cut can end up in its own range.
-                    let is_misplaced = is_inserted || sheet.refers_to_itself(at.row, at.col);
+                    // A total can end up among the cells that it adds up.
+                    let is_misplaced = is_inserted || self.refers_to(sheet, at, step);
                     step.is_reverted || is_rewritten || is_entry && is_misplaced
                 }
                 RemoveRecords | Separate => true,
@@ -295,7 +295,7 @@ impl SheetDocument {
                 is_entry && at.row == range.last_row + 1 && sheet.is_in_list(range, at.col)
             }
             // The new table has grown over a row that was no new record, such as its total.
-            Table if at.row == range.last_row + 1 && step.next_row.is_some() => {
+            Table if at.row == range.last_row + 1 && !step.is_followed_by(sheet, range, at) => {
                 is_entry
                     && sheet.tables.iter().any(|it| it.range.overlaps(&range) && it.range.last_row >= at.row)
             }
