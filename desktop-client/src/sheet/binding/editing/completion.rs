@@ -32,10 +32,19 @@ impl Binding {
                 Completion::None
             });
         }));
-        self.parts.editor.entry().connect_cursor_position_notify(weak::signal(self, |binding| {
-            binding.remove_deselected_completion();
-            binding.complete_entry();
-        }));
+        let field = self.parts.editor.entry();
+        field.connect_cursor_position_notify(weak::signal(self, |it| it.complete_entry()));
+
+        let keys = gtk::EventControllerKey::new();
+        keys.set_propagation_phase(gtk::PropagationPhase::Capture);
+        let binding = Rc::downgrade(self);
+        keys.connect_key_pressed(move |_, _, _, _| {
+            if let Some(binding) = binding.upgrade() {
+                binding.reselect_completion();
+            }
+            gtk::glib::Propagation::Proceed
+        });
+        field.add_controller(keys);
     }
 
     /// Returns the text to store. A completed entry keeps its own case.
@@ -48,15 +57,15 @@ impl Binding {
     }
 
     /// GTK deselects the added characters when the field loses the primary selection, which can happen
-    /// between two keystrokes. They would then stay in the cell, behind whatever the user types next.
-    fn remove_deselected_completion(&self) {
+    /// between two keystrokes. They must be selected again, so that the next key replaces them.
+    pub(crate) fn reselect_completion(&self) {
         let field = self.parts.editor.entry();
         let typed_chars = match &*self.completion.borrow() {
             Completion::Shown { text, typed_chars, .. } if *text == self.parts.text.text() => *typed_chars,
             _ => return,
         };
         if field.selection_bounds().is_none() && field.position() == typed_chars as i32 {
-            self.parts.text.delete_text(typed_chars as u16, None);
+            field.select_region(typed_chars as i32, -1);
         }
     }
 

@@ -57,7 +57,7 @@ fn formula_editor_offers_highlighting_and_completion() {
 }
 
 #[test]
-fn suggested_entry_is_not_kept_if_other_text_is_selected_while_typing() {
+fn suggested_entry_is_selected_again_after_other_text_was_selected() {
     run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("F1", "Carla");
@@ -65,10 +65,11 @@ fn suggested_entry_is_not_kept_if_other_text_is_selected_while_typing() {
         fixture.type_more("C");
         assert_eq!(fixture.formula_bar_text(), "Carla");
 
-        fixture.binding.parts.editor.entry().primary_clipboard().set_text("selected in another window");
-        fixture.type_more("y");
-        fixture.end_edit(CellEditOutcome::Commit(None));
-        assert_eq!(fixture.text("F2"), "Cy");
+        let field = fixture.binding.parts.editor.entry();
+        field.primary_clipboard().set_text("selected in another window");
+        assert_eq!(field.selection_bounds(), None);
+        fixture.binding.reselect_completion();
+        assert_eq!(field.selection_bounds(), Some((1, 5)));
     });
 }
 
