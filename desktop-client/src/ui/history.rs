@@ -232,7 +232,8 @@ impl Panel<HistoryDialog> {
         Contributor { author, color }: &Contributor,
         since: String,
     ) -> gtk::Button {
-        let (by, question) = (author.clone(), tr!("Revert edits by {name}", name = author_label(author)));
+        let by = author.clone();
+        let question = tr!("Revert edits by {name}", name = author_label(author));
         let button = self.button("", &question.clone(), async move |panel| {
             let hint = tr("All their edits since this time will be reverted. Other people’s edits \
                  will be kept. Everyone using the same link counts as one author.");

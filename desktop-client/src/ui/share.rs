@@ -142,7 +142,9 @@ pub fn open(
     let lifetimes = Rc::new(RefCell::new(Vec::new()));
     set_lifetimes(&end, &lifetimes, None);
     panel.run({
-        let (form, end, lifetimes) = (form.clone(), end.clone(), Rc::clone(&lifetimes));
+        let form = form.clone();
+        let end = end.clone();
+        let lifetimes = Rc::clone(&lifetimes);
         async move |panel| {
             let (has_hidden, policy) = panel.load_links().await?;
             form.set_sensitive(policy.allowed);

@@ -23,7 +23,7 @@ pub enum Action {
     Operate,
 }
 
-/// What an action applies to. It determines which of the caller's roles counts.
+/// The target of an action. It determines which of the caller's roles counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource<'a> {
     /// A document, for which the sharing settings or the token grant a role.

@@ -66,7 +66,7 @@ pub struct Claims {
 /// The limits of a personal token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenLimits {
-    /// What the owner calls the token. Its edits appear under this name, after the owner's.
+    /// The token's name. Its edits appear under this name, after the owner's.
     pub name: String,
     /// The highest role that it has for any document.
     pub role: AccessRole,

@@ -15,7 +15,7 @@ pub const LINK_ROLE_MAX: AccessRole = AccessRole::Write;
 
 const DAY_S: u64 = 24 * 3_600;
 
-/// Whether share links work, and for how long.
+/// The team's limits on share links.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkPolicy {
     /// True if no link works, and none can be created.

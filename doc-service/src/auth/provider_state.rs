@@ -1,4 +1,4 @@
-//! What an account stores for the checks with the identity provider, and how their answers change it.
+//! The state of each account's checks with the identity provider.
 
 use rustidocs_document::users::member::MemberState;
 use rustidocs_oidc::{OidcUser, Refresh};
@@ -20,7 +20,8 @@ const NEVER: u64 = u64::MAX;
 /// Maximum number of accounts that one service checks at once.
 pub(super) const BATCH_ACCOUNTS: usize = 32;
 
-/// What is needed to check an account. Accounts that an earlier version linked have the default, and are due.
+/// An account's refresh token and the time of its next check. The default is due immediately, which applies
+/// to accounts that an earlier version linked.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProviderState {

@@ -43,7 +43,8 @@ impl<T: 'static> Panel<T> {
     pub(super) fn groups_button(self: &Rc<Self>) -> gtk::Button {
         self.button(tr("Groups"), tr("Groups"), async |parent| {
             let has_provider: bool = parent.api.fetch_field("/session", "oidc").await?;
-            let (page, form) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
+            let page = adw::PreferencesPage::new();
+            let form = adw::PreferencesGroup::new();
             page.add(&form);
             let parts = GroupsDialog { list: Rows::add_to(&page, "") };
             let panel =
@@ -114,7 +115,8 @@ impl Panel<GroupsDialog> {
     }
 
     fn rename_button(self: &Rc<Self>, group: &Group) -> gtk::Button {
-        let (path, old) = (format!("/groups/{}", group.id), group.name.clone());
+        let path = format!("/groups/{}", group.id);
+        let old = group.name.clone();
         let title = tr!("Rename the group {name}", name = old);
         self.button(tr("Rename"), &title.clone(), async move |panel| {
             let answer = dialogs::prompt(&panel.window, [&title, "", tr("Name"), tr("_Save")], &old);

@@ -12,7 +12,7 @@ use crate::starts::Start;
 /// How many pairs each ranking shows.
 const RANKED_PAIRS: usize = 12;
 
-/// How many failed rounds are shown for each pair.
+/// Maximum number of failed rounds shown for each pair.
 const EXAMPLES_MAX: usize = 3;
 
 /// The result of one round.

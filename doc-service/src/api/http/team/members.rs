@@ -156,7 +156,8 @@ pub async fn invite(
     let Path(id) = id?;
     service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     issue_credential(&service, &claims, |team| {
-        let (pass, account) = (invitation(team, &claims)?, team.account(&id)?);
+        let pass = invitation(team, &claims)?;
+        let account = team.account(&id)?;
         match account.member.state {
             MemberState::Program => Err(MemberError::Conflict(
                 ErrorCode::Conflict,
