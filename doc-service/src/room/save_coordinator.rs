@@ -45,7 +45,8 @@ pub(super) struct SaveCoordinator {
 struct RunningSave {
     job: JoinHandle<(SaveOutcome, SaveJob)>,
     asks: mpsc::Receiver<SaveRequest>,
-    /// Size of the edits made between the last state write and the capture.
+    /// The part of the log that a new state replaces. Its `bytes` leave out the edits that arrive on the
+    /// channel during the save, which may not be trimmed. Its `weight` includes those that were captured.
     captured: Size,
     /// True if the document is closing.
     is_last: bool,
@@ -166,7 +167,7 @@ impl Actor {
             room,
         };
         let job = task::spawn(async move { (job.run().await, job) }.in_current_span());
-        self.saving.running = Some(RunningSave { job, asks, captured: Size::default(), is_last });
+        self.saving.running = Some(RunningSave { job, asks, captured: self.room.size.log(), is_last });
         Ok(())
     }
 
@@ -199,7 +200,11 @@ impl Actor {
         // An aborted save is no longer waiting for the reply.
         match ask {
             SaveRequest::Merge(entries, reply) => {
+                let before = self.room.size.log().bytes;
                 self.room.read(&entries, out);
+                if let Some(running) = &mut self.saving.running {
+                    running.captured.bytes += self.room.size.log().bytes.saturating_sub(before);
+                }
                 let _ = reply.send(());
             }
             SaveRequest::MergeState(state, reply) => {
@@ -222,7 +227,7 @@ impl Actor {
     /// Captures the document's content. This blocks edits in this room only.
     async fn capture(&mut self, with_state: bool) -> Result<Option<Capture>, RoomExit> {
         if let Some(running) = &mut self.saving.running {
-            running.captured = self.room.size.log();
+            running.captured.weight = self.room.size.log().weight;
         }
         // After a lost subscription, the log may be missing edits that earlier saves found in it.
         let trusts_log = !self.saving.doubts_log && self.channel_lost_at.is_none();

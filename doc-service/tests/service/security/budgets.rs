@@ -110,9 +110,9 @@ fn history_and_trash_use_the_storage_budget_until_they_are_deleted_forever() {
     let usage = || root.get(&format!("/members/{}/usage", eve.id))["storage_bytes"].as_u64().unwrap();
     let notes = eve.create_text("Notes", "one");
 
-    // This text takes more than 1 MiB even when it is compressed.
+    // A fifth of this text may stay in the log. The rest takes more than 1 MiB even when it is compressed.
     let hash = |number: u32| format!("{:x}\n", Sha1::digest(number.to_be_bytes()));
-    let text: String = (0..55_000).map(hash).collect();
+    let text: String = (0..75_000).map(hash).collect();
     let draft = eve.create_text("Draft", "two");
     eve.append(&draft, &text);
     let read_size = |field: &str| {
