@@ -336,7 +336,8 @@ impl AppWindow {
             chain.extend(pointer(&to));
         }
         // A tooltip would open under the idle pointer. It is a separate window and would steal keystrokes.
-        chain.extend(["mouseup", "1", "mousemove", "--window", &id, "1", "1"].map(str::to_owned));
+        // The click may close the window, so the last position is relative to the screen.
+        chain.extend(["mouseup", "1", "mousemove", "1", "1"].map(str::to_owned));
         self.xdotool(&chain.iter().map(String::as_str).collect::<Vec<_>>());
     }
 

@@ -30,7 +30,7 @@ await serve({
 
   async accept () {
     await gil.goto(address)
-    await ana.getByText('Gil (guest)').waitFor()
+    await ana.getByRole('complementary', { name: 'Comments' }).getByText('Gil (guest)').waitFor()
     assert.equal(await ana.locator('.commented').textContent(), 'Monday')
     await accessible(ana)
     await press(ana, 'Accept')
