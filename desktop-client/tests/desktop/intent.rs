@@ -57,6 +57,38 @@ fn replacing_the_same_word_is_a_conflict_that_either_app_resolves() {
 }
 
 #[test]
+fn table_row_that_two_users_move_is_doubled_only_until_one_chooses() {
+    let desktop = Desktop::new(Backend::new());
+    let table = |rows: &[&str]| format!("| Item |\n| --- |\n| {} |", rows.join(" |\n| "));
+    create(&desktop, &json!({ "kind": "text", "id": "list", "content": table(&["tea", "jam", "milk"]) }));
+    let ana = desktop.window("Ana", "list");
+    ana.wait_for_label("All changes saved");
+    let mut ben = browser(&desktop, "list");
+
+    ben.call("disconnect", json!({}));
+    for _ in 0..2 {
+        ben.call("moveRowUp", json!({ "cell": "milk" }));
+    }
+    ben.call("hasText", json!({ "text": table(&["milk", "tea", "jam"]) }));
+    ana.press(&["ctrl+End", "Left", "Left"]);
+    ana.click("Table");
+    ana.wait_for_label("Move row up");
+    ana.press(&["Down", "Down", "Down", "Down", "Return"]);
+    ana.wait_for_text(&table(&["tea", "milk", "jam"]));
+    ana.wait_for_label("All changes saved");
+    ben.call("reconnect", json!({}));
+
+    let sentence = "Simultaneous edits left two copies of “milk”.";
+    ben.call("seesConflict", json!({ "sentence": sentence }));
+    ana.wait_for_label(sentence);
+    ana.shot("doubled-row");
+    ben.call("click", json!({ "name": "Keep the first" }));
+    ben.call("hasText", json!({ "text": table(&["milk", "tea", "jam"]) }));
+    ana.wait_for_text(&table(&["milk", "tea", "jam"]));
+    ben.call("seesNoConflict", json!({}));
+}
+
+#[test]
 fn comments_follow_a_cut_and_headings_keep_their_markup_in_both_apps() {
     let desktop = Desktop::new(Backend::new());
     create(&desktop, &json!({ "kind": "text", "id": "list", "content": "Tea 5\nMilk 5\nJam 5\n## Notes" }));

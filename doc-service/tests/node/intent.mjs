@@ -55,6 +55,12 @@ await serve({
   click: ({ name }) => ben.getByRole('button', { name, exact: true }).click(),
   hasText: ({ text }) => hasText(text),
 
+  async moveRowUp ({ cell }) {
+    await ben.locator('.cm-content').getByText(cell).click()
+    await ben.getByRole('button', { name: 'Table', exact: true }).click()
+    await ben.getByRole('menuitem', { name: 'Move row up' }).click()
+  },
+
   async seesConflict ({ sentence, marked }) {
     await ben.locator('.conflicts').getByText(sentence).waitFor()
     if (marked !== undefined) assert.equal((await ben.locator('.conflicting').allTextContents()).join('').length, marked)

@@ -5,16 +5,16 @@
 //!    excuse, because in a serial order the second user would have seen what they overwrote.
 //! 3. The workbook equals the result of a serial order, or a conflict is stored.
 //! 4. A conflict is only stored if the actions touched the same data, and it concerns that data. A conflict
-//!    between whole actions, or about a formula that the editor wrote by itself, may be a false alarm. Their
-//!    share is limited.
+//!    between whole actions, about a range that a move has changed, or about a formula that the editor wrote
+//!    by itself, may be a false alarm. Their share is limited.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_sheet::{Position, Sheet, Workbook};
 use serde_json::{Value, json};
 
 use crate::aim::Reading;
-use crate::grid::Place;
+use crate::grid::{self, Place};
 use crate::replica::{Replica, User};
 use crate::round::Round;
 use crate::trail::{Miss, Motion, Trail};
@@ -58,9 +58,10 @@ struct Mismatch {
 /// Syncs the replicas, on which the round's actions have run, and checks the result.
 pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
     let own_values = replicas.each_ref().map(|replica| count_values(replica.workbook()));
+    let before = &round.stage.workbook;
+    let pasted_errors = pasted_reference_errors(round, &replicas);
     Replica::sync(&mut replicas);
 
-    let before = &round.stage.workbook;
     let workbook = replicas[0].workbook();
     let [merged, bens_view] = replicas.each_ref().map(|replica| View::new(replica.workbook(), before));
     let [mut conflicts, bens_conflicts] = replicas.each_ref().map(Replica::conflicts);
@@ -75,7 +76,7 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
     let old_conflicts = [&round.start.stage, &round.stage].map(|stage| stage.conflicts.as_slice()).concat();
     conflicts.retain(|conflict| old_conflicts.iter().all(|old| old["id"] != conflict["id"]));
     let has_conflict = !conflicts.is_empty();
-    let mismatches = compare_with_serial_orders(round, &merged);
+    let mismatches = compare_with_serial_orders(round, &merged.ignoring(&pasted_errors));
     let is_serial = mismatches.is_none();
 
     let is_about_actions = |conflict: &Value| conflict["actions"] != json!([]);
@@ -98,8 +99,9 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
     // Tables fill in formulas, and an undo restores those that had been rewritten.
     let is_tolerated = |conflict: &Value| {
         let is_formula = |side: &str| conflict[side]["value"].as_str().is_some_and(|it| it.starts_with('='));
-        let offers_formula = is_formula("lost") || is_formula("current") && conflict["can_keep_both"] == true;
-        is_about_actions(conflict) || offers_formula && is_needless(conflict)
+        let offers_formula = is_formula("lost") || is_formula("current");
+        is_about_actions(conflict)
+            || (offers_formula || !conflict["moved"].is_null()) && is_needless(conflict)
     };
     let is_false_alarm = is_serial && has_conflict && conflicts.iter().all(is_tolerated);
     let violation = if !lost.is_empty() {
@@ -116,6 +118,16 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
     evidence.extend(conflicts.iter().map(|conflict| format!("conflict: {conflict}")));
     evidence.extend(mismatches.into_iter().flatten());
     Verdict { has_conflict, is_serial, is_false_alarm, violation, evidence }
+}
+
+/// Returns the formulas that a user has copied so far that their references left the sheet. The user saw the
+/// error. In a serial order, they might have pasted the formula in a row where it has room.
+fn pasted_reference_errors(round: &Round, replicas: &[Replica; 2]) -> BTreeSet<String> {
+    let copies = |user: &User| round.plans[*user as usize].commands.iter().any(|it| it["cut"] == false);
+    let workbooks = User::BOTH.into_iter().filter(copies).map(|user| replicas[user as usize].workbook());
+    let inputs =
+        workbooks.flat_map(|workbook| grid::occupied(workbook).into_iter().map(|it| it.input(workbook)));
+    inputs.filter(|input| input.contains("#REF!")).collect()
 }
 
 /// Returns the values that have disappeared although neither user meant that.

@@ -15,9 +15,9 @@ use crate::replica::User;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct View {
     facts: BTreeMap<String, BTreeSet<String>>,
-    /// The formats of inserted rows and columns. Each is inherited from the neighbor that its user saw, so
-    /// it need not match a serial order.
-    inherited: BTreeSet<String>,
+    /// The subjects that need not match a serial order. These include the formats of inserted rows and
+    /// columns, each of which is inherited from the neighbor that its user saw.
+    exempt: BTreeSet<String>,
 }
 
 /// The replacements for names that may have been chosen automatically.
@@ -30,7 +30,7 @@ impl View {
     /// Reads a workbook. The names that exist in `before` are compared as they are.
     pub(crate) fn new(workbook: &Workbook, before: &Workbook) -> View {
         let aliases = Aliases::new(workbook, before);
-        let mut view = View { facts: BTreeMap::new(), inherited: BTreeSet::new() };
+        let mut view = View { facts: BTreeMap::new(), exempt: BTreeSet::new() };
         for (name, definition) in workbook.listed_names() {
             view.add(format!("name {}", aliases.apply(name)), aliases.apply(&definition));
         }
@@ -42,7 +42,7 @@ impl View {
                 view.add(format!("{name}!{subject}"), aliases.apply(&fact));
             }
             for position in inserted_cells(sheet, before) {
-                view.inherited.insert(format!("{name}!{} format", position.name()));
+                view.exempt.insert(format!("{name}!{} format", position.name()));
             }
         }
         view
@@ -50,6 +50,13 @@ impl View {
 
     fn add(&mut self, subject: String, fact: String) {
         self.facts.entry(subject).or_default().insert(fact);
+    }
+
+    /// Exempts the cells with one of these formulas from comparisons.
+    pub(crate) fn ignoring(mut self, formulas: &BTreeSet<String>) -> View {
+        let cells = self.facts.iter().filter(|(_, facts)| facts.is_subset(formulas));
+        self.exempt.extend(cells.map(|(subject, _)| subject.clone()));
+        self
     }
 
     pub(crate) fn without_broken_names(mut self) -> View {
@@ -64,7 +71,7 @@ impl View {
         let subjects: BTreeSet<_> = self.facts.keys().chain(expected.facts.keys()).collect();
         subjects
             .into_iter()
-            .filter(|subject| !self.inherited.contains(*subject))
+            .filter(|subject| !self.exempt.contains(*subject))
             .filter(|subject| self.facts.get(*subject) != expected.facts.get(*subject))
             .map(|subject| format!("{subject} is {}, not {}", self.show(subject), expected.show(subject)))
             .collect()
