@@ -114,6 +114,7 @@ impl App {
         self.show_cached_list();
         self.connect_comments();
         self.watch_inbox(sender);
+        self.watch_folders(sender);
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }

@@ -7,7 +7,7 @@ use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 
-use super::prompts::{DocumentAction, ServiceDialog};
+use super::prompts::{DocumentAction, FolderAction, ServiceDialog};
 use super::{App, AppMsg};
 use crate::page::PageInput;
 use crate::text::preferences;
@@ -64,8 +64,11 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("history", || AppMsg::AskAbout(DocumentAction::History, None)),
         does("your-name", || AppMsg::Ask(ServiceDialog::Name)),
         does("inbox", || AppMsg::Ask(ServiceDialog::Inbox)),
-        does("share-folder", || AppMsg::Ask(ServiceDialog::ShareFolder)),
-        does("rename-folder", || AppMsg::Ask(ServiceDialog::RenameFolder)),
+        does("new-folder", || AppMsg::Folder(FolderAction::Create)),
+        does("share-folder", || AppMsg::Folder(FolderAction::Share)),
+        does("rename-folder", || AppMsg::Folder(FolderAction::Rename)),
+        does("move-folder", || AppMsg::Folder(FolderAction::Move)),
+        does("delete-folder", || AppMsg::Folder(FolderAction::Delete)),
         does("trash", || AppMsg::Ask(ServiceDialog::Trash)),
         does("members", || AppMsg::Ask(ServiceDialog::Members)),
         does("audit", || AppMsg::Ask(ServiceDialog::Audit)),

@@ -1,7 +1,6 @@
-//! Keeps the sidebar's inbox count and shared folders up to date.
+//! Keeps the sidebar's inbox count up to date.
 
 use relm4::prelude::*;
-use rustidocs_document::catalog::SharedFolder;
 use rustidocs_document::users::Access;
 use rustidocs_document::users::member::InboxItem;
 
@@ -11,7 +10,7 @@ use crate::session::changes::ChangeTopic;
 impl App {
     /// Watches for changes until the session ends.
     pub(super) fn watch_inbox(&self, sender: &ComponentSender<App>) {
-        self.window.sidebar.show_team_summary(None, Vec::new());
+        self.window.sidebar.show_inbox(None);
         if !self.server.has_token() {
             return;
         }
@@ -23,13 +22,8 @@ impl App {
                     return;
                 }
                 let items = api.list::<InboxItem>("/inbox").await.ok();
-                if let Some(items) = items.filter(|items| known.as_ref() != Some(items))
-                    && let Ok(folders) = api.list::<SharedFolder>("/folders").await
-                {
-                    to.emit(AppMsg::TeamSummary(
-                        items.len(),
-                        folders.into_iter().map(|it| it.path).collect(),
-                    ));
+                if let Some(items) = items.filter(|items| known.as_ref() != Some(items)) {
+                    to.emit(AppMsg::InboxCount(items.len()));
                     known = Some(items);
                 }
             }

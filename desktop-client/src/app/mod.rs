@@ -21,6 +21,7 @@ use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 use rustidocs_document::history::schema::TrashStatus;
+use rustidocs_document::users::Access;
 use rustidocs_document::users::AccessRole;
 use rustidocs_sheet::Locale;
 use shared::names::DocumentId;
@@ -36,11 +37,13 @@ use crate::session::{
     SendError, ServerAddress, SessionHandle,
 };
 use crate::ui::dialogs;
+use crate::ui::folder_tree::FolderList;
 
 mod account;
 mod actions;
 mod comments;
 mod files;
+mod folders;
 mod inbox;
 mod pages;
 mod prompts;
@@ -56,7 +59,7 @@ mod window;
 pub use account::LaunchContext;
 use files::ImportedDocument;
 use pages::{OpenDocument, Page};
-pub use prompts::{DocumentAction, ServiceDialog};
+pub use prompts::{DocumentAction, FolderAction, ServiceDialog};
 use welcome::WelcomePage;
 use window::MainWindow;
 
@@ -167,11 +170,17 @@ pub enum AppMsg {
     Renamed(String),
     /// Reports that a document was closed or could not be opened because it is in the trash.
     Trashed(DocumentId, TrashStatus),
-    /// Reports the number of inbox items and the paths of the shared folders.
-    TeamSummary(usize, Vec<String>),
+    /// Reports the number of inbox items.
+    InboxCount(usize),
+    /// Reports the folders.
+    Folders(FolderList),
+    /// Reads the folders again.
+    ReloadFolders,
+    /// Runs an action on the selected folder.
+    Folder(FolderAction),
     /// Reports that a member has no access to a document.
-    AccessDenied(DocumentId),
-    /// Shows the documents in a folder.
+    AccessDenied(DocumentId, Access),
+    /// Shows the documents in the folder with this id.
     ShowFolder(String),
     /// Shows the user a notice.
     Notice(String),
@@ -241,6 +250,7 @@ impl Component for App {
         app.show_cached_list();
         app.connect_comments();
         app.watch_inbox(&sender);
+        app.watch_folders(&sender);
         app.welcome_new_user(&sender);
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
@@ -287,11 +297,15 @@ impl Component for App {
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Renamed(name) => self.rename_user(name, &sender),
             AppMsg::Trashed(id, status) => self.show_trash_notice(&id, &status, &sender),
-            AppMsg::TeamSummary(count, folders) => {
-                self.window.sidebar.show_team_summary(Some(count), folders)
+            AppMsg::InboxCount(count) => self.window.sidebar.show_inbox(Some(count)),
+            AppMsg::Folders(list) => self.window.sidebar.show_folders(Some(list)),
+            AppMsg::ReloadFolders => self.reload_folders(&sender),
+            AppMsg::Folder(action) => self.run_folder_action(action, root, &sender),
+            AppMsg::AccessDenied(id, access) => self.offer_access_request(&id, &access, root, &sender),
+            AppMsg::ShowFolder(id) => {
+                self.window.sidebar.select_folder(id);
+                self.reload_folders(&sender);
             }
-            AppMsg::AccessDenied(id) => self.offer_access_request(&id, &sender),
-            AppMsg::ShowFolder(path) => self.window.sidebar.show_folder(&path),
             AppMsg::Notice(text) => self.window.toast(&text),
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
@@ -336,7 +350,7 @@ fn quit_on_sigterm(app: relm4::Sender<AppMsg>) {
 impl App {
     /// Requests a new document and directs all subsequent keystrokes to it.
     fn create(&mut self, kind: DocumentKind, title: String, root: &adw::ApplicationWindow) {
-        let folder = self.window.sidebar.folder();
+        let folder = self.window.sidebar.folder_for_new_documents();
         if let Err(error) = self.session.request(DirectoryRequest::Create { id: None, kind, title, folder }) {
             return self.window.toast(&error.to_string());
         }

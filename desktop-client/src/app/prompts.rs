@@ -5,7 +5,7 @@ use hyper::Method;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{Meta, SharedFolder, is_in_folder, normalize_folder};
+use rustidocs_document::catalog::Meta;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
@@ -30,8 +30,6 @@ pub enum ServiceDialog {
     Account,
     Name,
     Inbox,
-    ShareFolder,
-    RenameFolder,
     Template,
 }
 
@@ -48,6 +46,17 @@ pub enum DocumentAction {
     Move,
 }
 
+/// An action on the selected folder.
+#[derive(Debug, Clone, Copy)]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
+pub enum FolderAction {
+    Create,
+    Share,
+    Rename,
+    Move,
+    Delete,
+}
+
 impl App {
     pub(super) fn open_dialog(
         &self,
@@ -62,33 +71,16 @@ impl App {
                 let to = sender.input_sender().clone();
                 inbox::open(around, move |subject| match subject {
                     inbox::Subject::Document(meta) => to.emit(AppMsg::Open(meta.id, meta.kind)),
-                    inbox::Subject::Folder(path) => to.emit(AppMsg::ShowFolder(path)),
-                });
-            }
-            ServiceDialog::ShareFolder => {
-                share::open_folder(around, self.window.sidebar.folder().unwrap_or_default())
-            }
-            ServiceDialog::RenameFolder => {
-                let (old, to) =
-                    (self.window.sidebar.folder().unwrap_or_default(), sender.input_sender().clone());
-                let hint = tr("To move it into another folder, enter a path such as Archive/2026.");
-                let answer =
-                    dialogs::prompt(root, [tr("Rename folder"), hint, tr("Folder"), tr("_Rename")], &old);
-                let api = around.1;
-                run_after_prompt(answer, sender, async move |path| {
-                    let address = format!("/folders/{}", path_segment(&old));
-                    api.send_command(Method::PATCH, &address, json!({ "path": path })).await?;
-                    to.emit(AppMsg::ShowFolder(normalize_folder(&path)));
-                    Ok(())
+                    inbox::Subject::Folder(id) => to.emit(AppMsg::ShowFolder(id)),
                 });
             }
             ServiceDialog::Template => {
                 let (root, api, to) = (root.clone(), around.1, sender.input_sender().clone());
-                let folder = self.window.sidebar.folder().unwrap_or_default();
+                let folder = self.window.sidebar.folder_for_new_documents().unwrap_or_default();
                 run_after_prompt(async { Some(()) }, sender, async move |()| {
                     let templates: Vec<Meta> = api.list("/documents?view=templates").await?;
                     let Some((id, title)) = choose_template(&root, templates).await else { return Ok(()) };
-                    let body = json!({ "title": title, "folder": folder });
+                    let body = json!({ "title": title, "folder_id": folder });
                     let copy: Meta = api.call(Method::POST, &format!("/documents/{id}/copies"), body).await?;
                     to.emit(AppMsg::Open(copy.id, copy.kind));
                     Ok(())
@@ -119,7 +111,9 @@ impl App {
         let to = sender.input_sender().clone();
         match (ask, &self.open) {
             (DocumentAction::Share, Some(open)) => {
-                share::open((root, api), &self.server, &id, &title, &open.status.access)
+                let access = open.status.access.clone();
+                let subject = share::Subject::Document { id, title, access, server: self.server.clone() };
+                share::open((root, api), subject, || ());
             }
             (DocumentAction::Share, None) => {}
             _ if !self.is_online() => self.window.toast(tr(NEEDS_CONNECTION)),
@@ -161,26 +155,7 @@ impl App {
                     Ok(())
                 });
             }
-            (DocumentAction::Move, _) => {
-                let hint = tr("For example, Projects/2026. Leave blank for no folder.");
-                let labels = [tr("Move to folder"), hint, tr("Folder"), tr("_Move")];
-                let answer = dialogs::prompt(root, labels, &facts.folder);
-                let root = root.clone();
-                run_after_prompt(answer, sender, async move |folder| {
-                    let folders: Vec<SharedFolder> = api.list("/folders").await?;
-                    let meta: Meta = api.get(&format!("/documents/{name}")).await?;
-                    let shared =
-                        folders.iter().rfind(|it| is_in_folder(&normalize_folder(&folder), &it.path));
-                    if let Some(shared) = shared.filter(|it| !meta.shared_folders.contains(&it.id)) {
-                        let question = tr!("Move to the shared folder “{folder}”?", folder = shared.path);
-                        let answer =
-                            dialogs::confirm(&root, [&question, tr(share::INHERIT_HINT), tr("_Move")]);
-                        let Some(()) = answer.await else { return Ok(()) };
-                    }
-                    let address = format!("/documents/{name}");
-                    api.send_command(Method::PATCH, &address, json!({ "folder": folder })).await
-                });
-            }
+            (DocumentAction::Move, _) => self.move_document(&id, &facts.folder_id, root, sender),
         }
     }
 

@@ -8,16 +8,17 @@ use relm4::gtk::Button;
 use relm4::prelude::*;
 use rustidocs_document::catalog::Meta;
 use rustidocs_document::history::schema::TrashStatus;
-use rustidocs_document::users::Access;
-use serde_json::Value;
+use rustidocs_document::users::{Access, AccessRole};
+use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::prompts::run_after_prompt;
 use super::{App, AppMsg};
 use crate::i18n::tr;
 use crate::session::DirectoryError;
-use crate::session::url::path_segment;
-use crate::ui::share;
+use crate::session::url::{document_path, path_segment};
+use crate::ui::widgets::vbox;
+use crate::ui::{dialogs, share};
 
 impl App {
     /// Checks whether a document is in the trash after it was closed or access to it was denied.
@@ -28,23 +29,33 @@ impl App {
             let name = path_segment(id.as_str());
             if let Ok(status) = api.get(&format!("/trash/{name}")).await {
                 to.emit(AppMsg::Trashed(id, status));
-            } else if let Ok(Access { member: Some(_), .. }) = api.get("/access").await
+            } else if let Ok(access @ Access { member: Some(_), .. }) = api.get("/access").await
                 && let Err(DirectoryError::AccessDenied(_)) =
                     api.get::<Access>(&format!("/documents/{name}/access")).await
             {
-                to.emit(AppMsg::AccessDenied(id));
+                to.emit(AppMsg::AccessDenied(id, access));
             }
         });
     }
 
     /// Lets a member request access, unless they have navigated away or still have unsaved changes to copy.
-    pub(super) fn offer_access_request(&mut self, id: &DocumentId, sender: &ComponentSender<App>) {
+    pub(super) fn offer_access_request(
+        &mut self,
+        id: &DocumentId,
+        access: &Access,
+        root: &adw::ApplicationWindow,
+        sender: &ComponentSender<App>,
+    ) {
         let Some((page, ask)) = self.show_obstacle(id, "changes-prevent-symbolic", tr("Request access"))
         else {
             return;
         };
         page.set_title(tr("You need access"));
-        let (api, name, sender) = (self.session.api(), path_segment(id.as_str()), sender.clone());
+        if let Some(member) = access.member.as_ref().filter(|_| access.role == AccessRole::Admin) {
+            page.set_child(gtk::Widget::NONE);
+            page.set_child(Some(&vbox(12, &[&ask, &self.admin_access_button(id, member, root, sender)])));
+        }
+        let (api, name, sender) = (self.session.api(), document_path(id.as_str()), sender.clone());
         let weak = page.downgrade();
         ask.connect_clicked(move |_| {
             let (api, name, page) = (api.clone(), name.clone(), weak.upgrade());
@@ -54,6 +65,38 @@ impl App {
                 Ok(())
             });
         });
+    }
+
+    /// Creates the button with which an administrator gives themselves access.
+    fn admin_access_button(
+        &self,
+        id: &DocumentId,
+        member: &str,
+        root: &adw::ApplicationWindow,
+        sender: &ComponentSender<App>,
+    ) -> Button {
+        let label = tr("Open as administrator");
+        let button = Button::builder().label(label).css_classes(["pill"]).halign(gtk::Align::Center).build();
+        let api = self.session.api();
+        let path = format!("{}/sharing", document_path(id.as_str()));
+        let change = json!({ "people": { member: AccessRole::Admin } });
+        let root = root.downgrade();
+        let sender = sender.clone();
+        button.connect_clicked(move |_| {
+            let Some(root) = root.upgrade() else { return };
+            let hint = tr(
+                "This adds you as a manager. The owner can see that, and it is recorded in the audit log.",
+            );
+            let answer = dialogs::confirm(&root, [label, hint, tr("Continue")]);
+            let (api, path, change) = (api.clone(), path.clone(), change.clone());
+            let input = sender.input_sender().clone();
+            run_after_prompt(answer, &sender, async move |()| {
+                let meta: Meta = api.call(Method::PATCH, &path, change).await?;
+                input.emit(AppMsg::Open(meta.id, meta.kind));
+                Ok(())
+            });
+        });
+        button
     }
 
     /// Shows the trash notice, unless the user has navigated away or still has unsaved changes to copy.

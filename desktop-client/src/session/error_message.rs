@@ -47,7 +47,7 @@ pub fn error_message(code: &ErrorCode, detail: &str) -> String {
         ErrorCode::NoAccess => tr("You don’t have access to this content, or it was deleted.").into(),
         ErrorCode::ReadOnly => tr("You now have view-only access to this document.").into(),
         ErrorCode::ForbiddenOrigin => tr("The server doesn’t accept requests at this address. Ask an administrator for the right one.").into(),
-        ErrorCode::FolderAccess => tr("Only the owner or a manager can make this change.").into(),
+        ErrorCode::FolderAccess => tr("You don’t have permission to do this in that folder.").into(),
         ErrorCode::MoveChangesAccess { name } => tr!("Moving “{name}” would change who has access. Ask its owner to move it.", name),
 
         // Missing resources
@@ -89,9 +89,9 @@ pub fn error_message(code: &ErrorCode, detail: &str) -> String {
         ErrorCode::EmailTaken { name } => tr!("{name} already uses this email address.", name),
         ErrorCode::OwnAccount => tr("You can’t do this to your own account. Ask another administrator.").into(),
         ErrorCode::InvalidOwner => tr("The new owner must be another member who is an editor or an administrator.").into(),
-        ErrorCode::FolderExists { name } => tr!("A shared folder named “{name}” already exists. Choose a different name.", name),
-        ErrorCode::FolderInUse { name } => tr!("Other members also use a folder named “{name}”. Rename yours, or ask an administrator to share it.", name),
-        ErrorCode::TooManyFolders { limit } => tr!("A member can own up to {limit} shared folders.", limit),
+        ErrorCode::AmbiguousFolder { name } => tr!("Several folders are named “{name}”. Choose one from the list.", name),
+        ErrorCode::FolderNotEmpty => tr("Only an empty folder can be deleted. Move or delete everything in it first.").into(),
+        ErrorCode::TooManyFolders { limit } => tr!("You can create up to {limit} folders.", limit),
         ErrorCode::TooManyMembers { limit } => tr!("A team can have up to {limit} members.", limit),
         ErrorCode::TooManyLinks { limit } => tr!("A document can have up to {limit} links. Revoke some first.", limit),
 

@@ -94,16 +94,21 @@ impl<T: 'static> Panel<T> {
             let Some(value) = choice.selected() else { return Ok(()) };
             save(panel, value).await
         });
-        button.add_css_class("suggested-action");
-        enable_when_chosen(&button, &[&dropdown]);
-        button.bind_property("sensitive", &button, "visible").sync_create().build();
-
-        // The drop-down fills any extra width that the box gets, but the box does not ask for any.
-        let controls = hbox(6, &[&dropdown, &button]);
-        controls.set_hexpand(false);
-        dropdown.set_hexpand(true);
-        controls
+        with_save_button(&dropdown, &button)
     }
+}
+
+/// Puts a button next to a drop-down. It is only visible while another value is selected.
+pub fn with_save_button(dropdown: &gtk::DropDown, button: &gtk::Button) -> gtk::Box {
+    button.add_css_class("suggested-action");
+    enable_when_chosen(button, &[dropdown]);
+    button.bind_property("sensitive", button, "visible").sync_create().build();
+
+    // The drop-down fills any extra width that the box gets, but the box does not ask for any.
+    let controls = hbox(6, &[dropdown, button]);
+    controls.set_hexpand(false);
+    dropdown.set_hexpand(true);
+    controls
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use crate::session::url::document_path;
 pub enum Subject {
     /// A document.
     Document(Box<Meta>),
-    /// The folder with this path.
+    /// The folder with this id.
     Folder(String),
 }
 
@@ -64,7 +64,7 @@ impl Panel<InboxDialog> {
                         let meta: Meta = panel.api.get(&document_path(id)).await?;
                         Subject::Document(Box::new(meta))
                     }
-                    None => Subject::Folder(item.title.clone()),
+                    None => Subject::Folder(item.folder.clone().unwrap_or_default()),
                 });
                 panel.window.close();
                 panel.api.send_command(Method::DELETE, &path, Value::Null).await

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`sidebar`]: the document list.
+//! - [`sidebar`]: the document list. [`folder_tree`]: the folders above it.
 //! - [`collaborators`]: the users in the document.
 //! - [`status_bar`], [`banner`]: connection and save status.
 //! - [`other_roots`]: the banner shown when a document contains data other than text or sheets.
@@ -10,7 +10,8 @@
 //! - [`comments`]: the comments panel. `conflict_bar`: the list of conflicting edits.
 //! - [`find_bar`]: a page's find bar. `suggestions`: completions for mentions and links.
 //! - [`dialogs`]: prompts, the About dialog and the keyboard shortcuts window.
-//! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
+//! - [`share`]: the Share dialog.
+//! - [`panel`]: the base for the other dialogs that send requests, namely [`history`] (with [`changes`]),
 //!   [`trash`], [`members`] and [`cluster`]. [`choices`]: their drop-downs.
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
@@ -39,6 +40,7 @@ pub(crate) mod controls;
 pub mod dialogs;
 pub mod empty;
 pub mod find_bar;
+pub mod folder_tree;
 pub mod history;
 pub(crate) mod icons;
 pub mod inbox;

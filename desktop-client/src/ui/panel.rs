@@ -37,21 +37,12 @@ impl<T: 'static> Panel<T> {
     pub fn open(
         (parent, api): (&(impl IsA<gtk::Window> + IsA<gtk::Widget>), Api),
         title: &str,
-        (width, height): (i32, i32),
+        size: (i32, i32),
         content: &impl IsA<gtk::Widget>,
         parts: T,
     ) -> Rc<Panel<T>> {
-        let (header, toasts) = (adw::HeaderBar::new(), adw::ToastOverlay::new());
-        toasts.set_child(Some(content));
-        toasts.set_vexpand(true);
-        let column = vbox(0, &[&header, &toasts]);
-        let window =
-            adw::Window::builder().transient_for(parent).modal(true).title(title).content(&column).build();
-        window.set_default_size(if is_narrow(parent) { parent.width() } else { width }, height);
-        let keys = gtk::ShortcutController::new();
-        let close = gtk::NamedAction::new("window.close");
-        keys.add_shortcut(gtk::Shortcut::new(gtk::ShortcutTrigger::parse_string("Escape"), Some(close)));
-        window.add_controller(keys);
+        let window = adw::Window::new();
+        let (header, toasts) = set_up_dialog(&window, parent, title, size, content);
         let panel = Rc::new(Panel { window, header, toasts, api, parts });
         let alive = Cell::new(Some(Rc::clone(&panel)));
         panel.window.connect_close_request(move |_| {
@@ -67,9 +58,7 @@ impl<T: 'static> Panel<T> {
         let panel = Rc::clone(self);
         relm4::spawn_local(async move {
             if let Err(error) = work(&panel).await {
-                // A toast's own title would be cut off before the reason.
-                let message = gtk::Label::builder().label(error.to_string()).wrap(true).build();
-                panel.toasts.add_toast(adw::Toast::builder().custom_title(&message).build());
+                show_error(&panel.toasts, &error);
             }
         });
     }
@@ -92,14 +81,54 @@ impl<T: 'static> Panel<T> {
         name: &str,
         work: impl AsyncFn(&Rc<Self>) -> PanelResult + 'static,
     ) -> gtk::Button {
-        let (button, action): (gtk::Button, _) = (with_accessible_name(name), self.action(work));
-        // Setting the button's own label would override its name.
-        button.set_child(Some(&gtk::Label::new(Some(label))));
-        button.add_css_class("text-button");
-        button.set_valign(gtk::Align::Center);
+        let button = text_button(label, name);
+        let action = self.action(work);
         button.connect_clicked(move |_| action());
         button
     }
+}
+
+/// Turns a window into a modal dialog with this width and height in pixels. Returns its header bar, and the
+/// overlay that displays toasts.
+pub fn set_up_dialog(
+    window: &adw::Window,
+    parent: &(impl IsA<gtk::Window> + IsA<gtk::Widget>),
+    title: &str,
+    (width, height): (i32, i32),
+    content: &impl IsA<gtk::Widget>,
+) -> (adw::HeaderBar, adw::ToastOverlay) {
+    let header = adw::HeaderBar::new();
+    let toasts = adw::ToastOverlay::new();
+    toasts.set_child(Some(content));
+    toasts.set_vexpand(true);
+    window.set_transient_for(Some(parent));
+    window.set_modal(true);
+    window.set_title(Some(title));
+    window.set_content(Some(&vbox(0, &[&header, &toasts])));
+    window.set_default_size(if is_narrow(parent) { parent.width() } else { width }, height);
+
+    let keys = gtk::ShortcutController::new();
+    let close = gtk::NamedAction::new("window.close");
+    keys.add_shortcut(gtk::Shortcut::new(gtk::ShortcutTrigger::parse_string("Escape"), Some(close)));
+    window.add_controller(keys);
+    (header, toasts)
+}
+
+/// Shows why a dialog's request has failed.
+pub fn show_error(toasts: &adw::ToastOverlay, error: &DirectoryError) {
+    // A toast's own title would be cut off before the reason.
+    let message = gtk::Label::builder().label(error.to_string()).wrap(true).build();
+    toasts.add_toast(adw::Toast::builder().custom_title(&message).build());
+}
+
+/// Creates a button for a row, with the accessible name `name`.
+pub fn text_button(label: &str, name: &str) -> gtk::Button {
+    let button: gtk::Button = with_accessible_name(name);
+    // Setting the button's own label would override its name.
+    button.set_child(Some(&gtk::Label::new(Some(label))));
+    button.add_css_class("text-button");
+    button.set_valign(gtk::Align::Center);
+    button
 }
 
 /// A group of rows that are replaced together. The group is hidden while it is empty.

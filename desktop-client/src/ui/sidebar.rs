@@ -2,20 +2,21 @@
 
 use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use gtk::prelude::*;
 use gtk::{gio, glib};
-use relm4::gtk;
+use relm4::{Component, ComponentController, Controller, gtk};
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{DocumentListView, Search, is_in_folder};
+use rustidocs_document::catalog::{DocumentListView, Folder, Search};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
 use super::accessible::{menu_button, with_accessible_name};
+use super::folder_tree::{FolderList, FolderTree, FolderTreeMsg};
 use super::panel::{format_date_time, join_details, local_time};
 use super::weak;
 use super::widgets::{append_all, hbox, scrolled, truncated_label, vbox};
@@ -29,7 +30,7 @@ const LAYOUT_WAIT: Duration = Duration::from_millis(120);
 
 const NO_DOCUMENTS: &str = msgid("No documents yet");
 
-/// The built-in list views. Folders are listed after them in the same drop-down.
+/// The built-in list views.
 const VIEWS: [(DocumentListView, &str); 5] = [
     (DocumentListView::All, msgid("All documents")),
     (DocumentListView::Recent, msgid("Recent")),
@@ -47,10 +48,9 @@ pub struct Sidebar {
     /// True if the user pressed Enter in the search field before there was a result to open.
     opens_result: Rc<Cell<bool>>,
     views: gtk::DropDown,
-    share_folder: gtk::Button,
+    folders: Controller<FolderTree>,
+    folder: SelectedFolder,
     inbox: gtk::Button,
-    /// The paths of the shared folders, which are listed even if they are empty.
-    shared: RefCell<Vec<String>>,
     stack: gtk::Stack,
     /// Placeholder for an empty list, such as "No documents yet".
     caption: gtk::Label,
@@ -65,6 +65,9 @@ pub struct Sidebar {
     /// The search results, which may include documents too old for `recent`.
     found: RefCell<(ListFilter, Vec<DocumentEntry>)>,
 }
+
+/// The id of the folder whose documents are listed, if any.
+type SelectedFolder = Rc<RefCell<Option<String>>>;
 
 #[derive(Debug, Clone)]
 struct Row {
@@ -112,15 +115,6 @@ impl Sidebar {
         views.set_visible(false);
         let button =
             |label, action| gtk::Button::builder().label(label).action_name(action).hexpand(true).build();
-        let share_folder = button(tr("Share folder"), "win.share-folder");
-        let folder_actions =
-            gtk::Box::builder().spacing(6).css_classes(["sidebar-search"]).visible(false).build();
-        folder_actions.append(&share_folder);
-        folder_actions.append(&button(tr("Rename…"), "win.rename-folder"));
-        views
-            .bind_property("selected", &folder_actions, "visible")
-            .transform_to(|_, at: u32| Some(at >= VIEWS.len() as u32))
-            .build();
         let inbox = button(tr("Inbox"), "win.inbox");
         inbox.add_css_class("sidebar-sign-in");
         let sign_in = button(tr("Sign in…"), "win.account");
@@ -137,8 +131,6 @@ impl Sidebar {
             .wrap(true)
             .visible(false)
             .build();
-        let root = vbox(0, &[&search, &views, &folder_actions, &stack, &truncated, &inbox, &sign_in]);
-        root.set_hexpand(false);
 
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
         let known = Rc::clone(&rows);
@@ -148,7 +140,9 @@ impl Sidebar {
                 chosen(entry.id, entry.kind);
             }
         });
-        sort_and_filter(&list, &rows, &search, &views);
+        let folder = SelectedFolder::default();
+        sort_and_filter(&list, &rows, &search, &views, &folder);
+        let selected = Rc::clone(&folder);
         let known = Rc::clone(&rows);
         let (status, inputs) = (not_found.clone(), (search.downgrade(), views.downgrade()));
         let changed = Rc::new(weak::callback(&list, move |list| {
@@ -157,10 +151,11 @@ impl Sidebar {
             status.set_label(tr("Searching…"));
             list.invalidate_filter();
             list.invalidate_sort();
-            searched(current_filter(&search, &views));
+            searched(current_filter(&search, &views, &selected));
         }));
-        let chose = Rc::clone(&changed);
-        views.connect_selected_notify(move |_| chose());
+        let folders = connect_folders(&views, &folder, changed.clone());
+        let root = vbox(0, &[&search, &views, folders.widget(), &stack, &truncated, &inbox, &sign_in]);
+        root.set_hexpand(false);
         search.connect_search_changed(move |_| changed());
         let opens_result: Rc<Cell<bool>> = Rc::default();
         let is_waiting = Rc::clone(&opens_result);
@@ -180,9 +175,9 @@ impl Sidebar {
             search,
             opens_result,
             views,
-            share_folder,
+            folders,
+            folder,
             inbox,
-            shared: RefCell::default(),
             stack,
             caption,
             scroller,
@@ -200,35 +195,37 @@ impl Sidebar {
     }
 
     /// The selected folder, if any.
-    pub fn folder(&self) -> Option<String> {
-        current_filter(&self.search, &self.views).folder
+    pub fn folder(&self) -> Option<Folder> {
+        self.folders.model().selected_folder().cloned()
     }
 
-    /// Selects a folder.
-    pub fn show_folder(&self, path: &str) {
-        let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
-        let (mut folders, old) = (VIEWS.len() as u32..names.n_items(), self.folder());
-        let at = folders.find(|at| names.string(*at).is_some_and(|it| it == path)).unwrap_or(names.n_items());
-        if at == names.n_items() {
-            // The folder was renamed.
-            self.shared.borrow_mut().retain(|it| old.as_ref().is_none_or(|old| !is_in_folder(it, old)));
-            names.append(path);
-        }
-        self.views.set_selected(at);
-        self.update_folders(&self.recent.borrow());
+    /// The id of the folder for new documents: the selected one, if the user can add to it.
+    pub fn folder_for_new_documents(&self) -> Option<String> {
+        self.folder().filter(|folder| folder.role >= AccessRole::Write).map(|folder| folder.id)
     }
 
-    /// Shows a member's shared folders and the number of items in their inbox. Other users have no inbox.
-    pub fn show_team_summary(&self, inbox: Option<usize>, folders: Vec<String>) {
-        self.share_folder.set_visible(inbox.is_some());
+    /// The folders that the user can see, once they have been loaded.
+    pub fn folder_list(&self) -> Option<FolderList> {
+        self.folders.model().list().cloned()
+    }
+
+    /// Selects the folder with this id.
+    pub fn select_folder(&self, id: String) {
+        self.folders.emit(FolderTreeMsg::Select(Some(id)));
+    }
+
+    /// Shows the user's folders, or none.
+    pub fn show_folders(&self, list: Option<FolderList>) {
+        self.folders.emit(FolderTreeMsg::Show(list));
+    }
+
+    /// Shows the number of items in a member's inbox. Other users have no inbox.
+    pub fn show_inbox(&self, inbox: Option<usize>) {
         self.inbox.set_visible(inbox.is_some());
         match inbox.filter(|count| *count > 0) {
             Some(count) => self.inbox.set_label(&tr!("Inbox ({count})", count)),
             None => self.inbox.set_label(tr("Inbox")),
         }
-        self.views.set_visible(self.views.is_visible() || !folders.is_empty());
-        self.shared.replace(folders);
-        self.update_folders(&self.recent.borrow());
     }
 
     /// A document's list entry.
@@ -238,30 +235,9 @@ impl Sidebar {
 
     /// Shows the most recently modified documents.
     pub fn show(&self, entries: Vec<DocumentEntry>, open: Option<&DocumentId>) {
-        self.update_folders(&entries);
-        let has_folders = !self.shared.borrow().is_empty();
-        self.views.set_visible(has_folders || entries.iter().any(|entry| entry.facts.role.is_some()));
+        self.views.set_visible(entries.iter().any(|entry| entry.facts.role.is_some()));
         self.recent.replace(entries);
         self.draw(open);
-    }
-
-    /// Updates only the drop-down entries that differ, preserving the selection.
-    fn update_folders(&self, entries: &[DocumentEntry]) {
-        let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
-        let (mut folders, shared) = (BTreeSet::new(), self.shared.borrow());
-        let paths = entries.iter().map(|entry| &entry.facts.folder).chain(&*shared);
-        for folder in paths.filter(|folder| !folder.is_empty()) {
-            folders.extend(folder.match_indices('/').map(|(at, _)| &folder[..at]).chain([folder.as_str()]));
-        }
-        let mut at = VIEWS.len() as u32;
-        while let Some(name) = names.string(at) {
-            if folders.remove(name.as_str()) || at == self.views.selected() {
-                at += 1
-            } else {
-                names.remove(at)
-            }
-        }
-        folders.into_iter().for_each(|folder| names.append(folder));
     }
 
     /// Shows search results, unless the query has changed in the meantime.
@@ -271,7 +247,7 @@ impl Sidebar {
         found: Result<Vec<DocumentEntry>, DirectoryError>,
         open: Option<&DocumentId>,
     ) {
-        if asked != current_filter(&self.search, &self.views) {
+        if asked != self.filter() {
             return;
         }
         match found {
@@ -290,6 +266,10 @@ impl Sidebar {
         }
     }
 
+    fn filter(&self) -> ListFilter {
+        current_filter(&self.search, &self.views, &self.folder)
+    }
+
     /// Returns the documents to show in the list.
     fn entries(&self, open: Option<&DocumentId>) -> BTreeMap<DocumentId, DocumentEntry> {
         let (recent, mut older) = (self.recent.borrow(), Vec::new());
@@ -298,7 +278,7 @@ impl Sidebar {
             // cleared.
             older.extend(open.and_then(|id| Some(self.rows.borrow().get(id)?.entry.clone())));
         }
-        if self.found.borrow().0 != current_filter(&self.search, &self.views) {
+        if self.found.borrow().0 != self.filter() {
             self.found.take();
         }
         let found = self.found.borrow();
@@ -337,7 +317,7 @@ impl Sidebar {
         self.caption.set_label(if has_some { "" } else { tr(NO_DOCUMENTS) });
         self.stack.set_visible_child_name(if has_some { "list" } else { "message" });
         self.search.set_visible(has_some);
-        let is_filtered = current_filter(&self.search, &self.views) != ListFilter::default();
+        let is_filtered = self.filter() != ListFilter::default();
         let count = if is_filtered { self.found.borrow().1.len() } else { self.recent.borrow().len() };
         self.truncated.set_visible(count >= DIRECTORY_DOCUMENTS_MAX);
         self.select(open);
@@ -374,14 +354,39 @@ impl Sidebar {
     }
 }
 
-fn current_filter(search: &gtk::SearchEntry, views: &gtk::DropDown) -> ListFilter {
-    let view = VIEWS.get(views.selected() as usize).map(|(view, _)| *view);
-    let name = views.selected_item().and_downcast::<gtk::StringObject>().map(|name| name.string().into());
+fn current_filter(search: &gtk::SearchEntry, views: &gtk::DropDown, folder: &SelectedFolder) -> ListFilter {
     ListFilter {
         search: search.text().trim().to_owned(),
-        view: view.unwrap_or_default(),
-        folder: name.filter(|_| view.is_none()),
+        view: VIEWS.get(views.selected() as usize).map(|(view, _)| *view).unwrap_or_default(),
+        folder: folder.borrow().clone(),
     }
+}
+
+/// Creates the folder tree. Selecting a folder resets the view and vice versa, and both call `changed`.
+fn connect_folders(
+    views: &gtk::DropDown,
+    folder: &SelectedFolder,
+    changed: Rc<impl Fn() + 'static>,
+) -> Controller<FolderTree> {
+    let dropdown = views.downgrade();
+    let folder = Rc::clone(folder);
+    let folder_changed = Rc::clone(&changed);
+    let tree = FolderTree::builder().launch(()).connect_receiver(move |_, id| {
+        let has_folder = id.is_some();
+        folder.replace(id);
+        if has_folder && let Some(views) = dropdown.upgrade() {
+            views.set_selected(0);
+        }
+        folder_changed();
+    });
+    let input = tree.sender().clone();
+    views.connect_selected_notify(move |views| {
+        if views.selected() != 0 {
+            input.emit(FolderTreeMsg::Select(None));
+        }
+        changed();
+    });
+    tree
 }
 
 /// Opens the first document that the filter shows. Returns false if there is none.
@@ -399,6 +404,7 @@ fn sort_and_filter(
     rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
     search: &gtk::SearchEntry,
     views: &gtk::DropDown,
+    folder: &SelectedFolder,
 ) {
     let (known, choice) = (Rc::clone(rows), views.clone());
     list.set_sort_func(move |a, b| {
@@ -412,9 +418,10 @@ fn sort_and_filter(
         key(a).cmp(&key(b)).into()
     });
     let (known, search, views) = (Rc::clone(rows), search.clone(), views.clone());
+    let folder = Rc::clone(folder);
     list.set_filter_func(move |row| {
-        let has_title =
-            |row: &Row| views.selected() == 0 && Search::new(&search.text()).matches(&row.entry.title);
+        let shows_all = views.selected() == 0 && folder.borrow().is_none();
+        let has_title = |row: &Row| shows_all && Search::new(&search.text()).matches(&row.entry.title);
         row_for_widget(&known.borrow(), row).is_none_or(|row| row.found.is_some() || has_title(row))
     });
 }

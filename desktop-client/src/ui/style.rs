@@ -67,6 +67,11 @@ popover .chosen { font-weight: bold; }
 .sidebar-message { padding: 12px; }
 .sidebar-sign-in { margin: 12px; }
 .sidebar-search { margin: 6px 6px 0 6px; }
+.folder-heading { margin: 4px 6px 0 14px; min-height: 34px; }
+.folder-actions { margin: 0 6px 6px 6px; }
+.folder-tree { padding-top: 0; }
+.folder-tree > row { min-height: 30px; }
+.folder-tree button { min-height: 24px; min-width: 24px; padding: 0; }
 .document-icon { color: @document_color; }
 .document-row { padding: 2px 0; }
 .document-row .more > button { min-width: 28px; min-height: 20px; padding: 0; }

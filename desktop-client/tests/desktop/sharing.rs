@@ -82,21 +82,21 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     eve.wait_for_label("You’re all caught up.");
     eve.press(&["Escape"]);
 
-    eve.click("View");
-    eve.press(&["End", "Return"]);
+    eve.click("Work (team)");
     eve.click("Share folder");
     eve.click("Add people");
-    eve.press(&["End", "Return"]);
+    eve.press(&["End", "Up", "Return"]);
     eve.click("Access level");
     eve.press(&["Down", "Down", "Return"]);
     eve.click("Add");
-    eve.wait_for_label("Stop sharing");
+    eve.wait_for_label("2 members have access");
     eve.click("Role for Ben");
     eve.press(&["End", "Return"]);
     eve.wait_for_label("Save: Role for Ben");
     eve.shot("share-folder");
     eve.press(&["Escape"]);
-    eve.click("Rename…");
+    eve.click("Folder options");
+    eve.press(&["r"]);
     eve.wait_for_label("Rename folder");
     eve.type_text("Team");
     eve.press(&["Return"]);
@@ -106,16 +106,41 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     // Eve selected Owner for Ben, but did not save it.
     let folder = backend.request("GET /folders", &json!({}))["data"][0].take();
     let ben_id = issued["member"]["id"].as_str().unwrap_or_default();
-    assert_eq!(folder["sharing"]["people"], json!({ ben_id: "comment" }));
+    let path = format!("GET /folders/{}/sharing", folder["id"].as_str().unwrap_or_default());
+    assert_eq!(backend.request(&path, &json!({}))["sharing"]["people"][ben_id], "comment");
     eve.press(&["ctrl+n"]);
     ben.wait_for_label("Untitled document");
     eve.shot("folder");
     ben.click("Inbox (2)");
     ben.click("Open: Eve shared “pay” with you");
     ben.wait_for_label("All changes saved");
+    restrict_a_subfolder(eve);
     eve.press(&["F10", "l"]);
     eve.wait_for_label("Ben requested access");
     eve.shot("audit");
+}
+
+fn restrict_a_subfolder(eve: &AppWindow) {
+    eve.click("New folder");
+    eve.wait_for_label("Create");
+    eve.type_text("Salaries");
+    eve.shot("new-folder");
+    eve.press(&["Return"]);
+    eve.wait_for_label("Salaries");
+    eve.click("Share folder");
+    eve.wait_for_label("From the folder “Team”");
+    eve.click("Restrict");
+    eve.wait_for_label("1 member has access");
+    eve.click("Remove restriction");
+    eve.wait_for_label("Give 1 member more access?");
+    eve.wait_for_label("Ben: Commenter");
+    eve.shot("preview");
+    eve.click("Cancel");
+    eve.wait_for("the question closes", |screen| !screen.has_text("Ben: Commenter"));
+    eve.wait_for_label("1 member has access");
+    eve.press(&["Escape"]);
+    eve.wait_for("the dialog closes", |screen| !screen.has_text("Remove restriction"));
+    eve.shot("folder-tree");
 }
 
 fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {

@@ -1,5 +1,7 @@
 //! The one permission check, and the table that drives it (`docs/decisions/one-permission-check.md`).
 
+use std::ops::Deref;
+
 use rustidocs_document::users::member::AuditAction;
 use shared::names::DocumentId;
 
@@ -16,6 +18,7 @@ pub enum Action {
     Edit,
     ReadHistory,
     Share,
+    CreateLink,
     Delete,
     ViewTeam,
     ManageAccount,
@@ -23,11 +26,34 @@ pub enum Action {
     Operate,
 }
 
+/// Proof that a caller may access a document. Whatever reads or writes its content takes one of these instead
+/// of an id, so a route that skips the permission check does not compile.
+#[derive(Debug, Clone)]
+pub struct AuthorizedDocument(DocumentId);
+
+impl AuthorizedDocument {
+    /// Returns the handle for someone who can send commands to the cluster, and therefore read and write
+    /// every key: a Redis client, the operator's command line, or the service itself.
+    pub fn for_cluster_client(id: DocumentId) -> AuthorizedDocument {
+        AuthorizedDocument(id)
+    }
+}
+
+impl Deref for AuthorizedDocument {
+    type Target = DocumentId;
+
+    fn deref(&self) -> &DocumentId {
+        &self.0
+    }
+}
+
 /// The target of an action. It determines which of the caller's roles counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource<'a> {
     /// A document, for which the sharing settings or the token grant a role.
     Document(&'a DocumentId),
+    /// The folder with this id.
+    Folder(&'a str),
     /// The member list, for which members have their own role.
     Team,
     /// The account with this member id. Members are administrators of their own.
@@ -46,9 +72,10 @@ impl Action {
             Action::Comment => (Comment, "comment and suggest changes"),
             Action::Edit => (Write, "edit and rename"),
             Action::ReadHistory => (Write, "read versions, conflicts and deleted content"),
-            Action::Share => (Admin, "share, and move into or out of a shared folder"),
+            Action::Share => (Admin, "share, and move to a folder with other access"),
+            Action::CreateLink => (Admin, "create and change guest links"),
             Action::Delete => (Admin, "delete, and restore from the trash"),
-            Action::ViewTeam => (Read, "list members and folders"),
+            Action::ViewTeam => (Read, "list members"),
             Action::ManageAccount => (Admin, "manage an account"),
             Action::ManageTeam => (Admin, "manage members and links"),
             Action::Operate => (Admin, "operate the service"),
@@ -60,11 +87,17 @@ impl Action {
     pub fn is_allowed_for(self, role: impl Into<Option<AccessRole>>) -> bool {
         role.into() >= Some(self.rule().0)
     }
+
+    /// Returns true if the caller can perform the action even without a role. An administrator can share
+    /// anything. To open a private document, they must therefore add themselves, which its owner can see.
+    pub(super) fn can_override(self, claims: &Claims) -> bool {
+        self == Action::Share && claims.is_global_admin()
+    }
 }
 
 impl Auth {
     /// Checks that the caller can perform an action, and returns their role for the resource. A denial is
-    /// recorded in the audit log.
+    /// recorded in the audit log, and so is an administrator's access to something that is not theirs.
     ///
     /// # Errors
     ///
@@ -84,14 +117,38 @@ impl Auth {
         };
         if matches!(outcome, Err(AccessDenied::OutOfScope | AccessDenied::Role(_))) {
             let document = if let Resource::Document(id) = resource { Some(id) } else { None };
+            if action.can_override(claims) {
+                let detail =
+                    if let Resource::Folder(id) = resource { format!("folder {id}") } else { String::new() };
+                self.audit.record(claims, AuditAction::AdminAccess, document, detail).await;
+                return Ok(AccessRole::Admin);
+            }
             self.audit.record(claims, AuditAction::Denied, document, description).await;
         }
         outcome
     }
 
+    /// Like [`Self::authorize`], but also returns the handle to the document's content.
+    ///
+    /// # Errors
+    ///
+    /// Returns the same errors.
+    pub async fn authorize_document(
+        &self,
+        claims: &Claims,
+        action: Action,
+        id: DocumentId,
+    ) -> Result<(AuthorizedDocument, AccessRole), AccessDenied> {
+        let role = self.authorize(claims, action, Resource::Document(&id)).await?;
+        Ok((AuthorizedDocument(id), role))
+    }
+
     async fn role_for(&self, claims: &Claims, resource: Resource<'_>) -> Result<AccessRole, AccessDenied> {
         match resource {
             Resource::Document(id) => self.role(claims, id).await,
+            Resource::Folder(id) => {
+                self.folders.tree().await?.role(claims, id).ok_or(AccessDenied::OutOfScope)
+            }
             Resource::Team | Resource::Account(_) if !self.supports_links() => Err(AccessDenied::NoTeam),
             Resource::Team | Resource::Account(_) if !self.can_view_team(claims) => {
                 Err(AccessDenied::OutOfScope)
@@ -116,10 +173,11 @@ mod tests {
     fn table_of_roles_in_the_guide_is_up_to_date() {
         use Action::*;
         let roles = [AccessRole::Read, AccessRole::Comment, AccessRole::Write, AccessRole::Admin];
-        let rows = [Read, ReadComments, Comment, Edit, ReadHistory, Share, Delete].map(|action| {
-            let cells = roles.map(|role| if action.is_allowed_for(role) { "yes" } else { "no" });
-            format!("| {} | {} |\n", action.rule().1, cells.join(" | "))
-        });
+        let rows =
+            [Read, ReadComments, Comment, Edit, ReadHistory, Share, CreateLink, Delete].map(|action| {
+                let cells = roles.map(|role| if action.is_allowed_for(role) { "yes" } else { "no" });
+                format!("| {} | {} |\n", action.rule().1, cells.join(" | "))
+            });
 
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/using/sharing.md");
         let guide = std::fs::read_to_string(path).unwrap();

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use super::authorizer::Auth;
 use super::claims::{AccessRole, Claims, TokenScope};
 use super::denied::AccessDenied;
-use super::{Action, Permissions, Resource};
+use super::{Action, AuthorizedDocument, Permissions};
 use crate::runtime::announce::PermissionChange;
 
 /// Interval for rechecking a share link's permissions even if no change notification arrives.
@@ -49,7 +49,7 @@ const UNVERIFIED_MAX: Duration = Duration::from_secs(15);
 pub struct Authorization {
     auth: Arc<Auth>,
     claims: Claims,
-    document: DocumentId,
+    document: AuthorizedDocument,
     role: watch::Sender<AccessRole>,
 }
 
@@ -64,12 +64,12 @@ impl Authorization {
         claims: Claims,
         document: DocumentId,
     ) -> Result<Authorization, AccessDenied> {
-        let role = auth.authorize(&claims, Action::Read, Resource::Document(&document)).await?;
+        let (document, role) = auth.authorize_document(&claims, Action::Read, document).await?;
         Ok(Authorization { auth, claims, document, role: watch::Sender::new(role) })
     }
 
     /// The document.
-    pub fn document(&self) -> &DocumentId {
+    pub fn document(&self) -> &AuthorizedDocument {
         &self.document
     }
 

@@ -1,6 +1,7 @@
 //! Identifies callers, and determines their role for each document.
 
 use std::convert::Infallible;
+use std::slice;
 use std::sync::Arc;
 
 use rustidocs_catalog::Catalog;
@@ -18,7 +19,7 @@ use super::allowed_origins::AllowedOrigins;
 use super::audit::Audit;
 use super::claims::{AccessRole, Claims, TokenScope, TokenValidationError};
 use super::denied::AccessDenied;
-use super::folders::Folders;
+use super::folders::{FolderStore, FolderTree};
 use super::keys::Keys;
 use super::lifetime::now_secs;
 use super::links::{Links, ShareLink};
@@ -53,6 +54,8 @@ pub struct Auth {
     pub links: Links,
     /// The team's users and API clients.
     pub members: Members,
+    /// The folders.
+    pub folders: Arc<FolderStore>,
     /// Access that stays revoked even if the cluster loses the change.
     pub revocations: Arc<Revocations>,
     /// The audit log.
@@ -80,10 +83,12 @@ impl Auth {
     /// Creates the service's authorizer. If no keys are configured, everyone has full access.
     pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
         let revocations = Arc::new(Revocations::new(client.clone()));
+        let members = Members::new(client.clone(), revocations.clone());
         Auth {
             allowed_origins,
             links: Links { client: client.clone(), revocations: revocations.clone() },
-            members: Members::new(client.clone(), revocations.clone()),
+            folders: Arc::new(FolderStore::new(client.clone(), revocations.clone(), members.cache.clone())),
+            members,
             revocations,
             audit: Audit::new(client.clone()),
             quotas: Arc::default(),
@@ -179,10 +184,11 @@ impl Auth {
     /// Keeps the JWKS and the copy of the member list up to date.
     pub async fn refresh(&self) -> Infallible {
         let Some(keys) = &self.keys else { return std::future::pending().await };
+        let refresh_folders = || self.folders.refresh();
         tokio::select! {
             biased;
             never = keys.refresh() => never,
-            never = self.members.cache.refresh(&self.client, self.subscribe()) => never,
+            never = self.members.cache.refresh(&self.client, self.subscribe(), refresh_folders) => never,
         }
     }
 
@@ -225,16 +231,21 @@ impl Auth {
         document: &DocumentId,
     ) -> Result<AccessRole, AccessDenied> {
         match &claims.scope {
-            TokenScope::Everything => Ok(claims.role),
+            TokenScope::Everything if claims.has_unconditional_access() => Ok(claims.role),
             // A subdocument belongs to its parent's workspace, regardless of where it is listed.
-            TokenScope::Workspace(_) => match self.catalog.find(&scope::root_document(document)).await? {
-                MetaLookup::Document(meta) => {
-                    let meta = self.revocations.restrict(meta);
-                    let folders = self.members.folders(meta.shared_folders.iter().collect()).await?;
-                    role_for_listed_document(claims, &meta, &folders).ok_or(AccessDenied::OutOfScope)
+            TokenScope::Everything | TokenScope::Workspace(_) => {
+                match self.catalog.find(&scope::root_document(document)).await {
+                    Ok(MetaLookup::Document(meta)) => {
+                        let meta = self.revocations.restrict(meta);
+                        let folders = self.folders.tree_for(slice::from_ref(&meta)).await?;
+                        role_for_listed_document(claims, &meta, &folders).ok_or(AccessDenied::OutOfScope)
+                    }
+                    // Administrators can create a document with any id.
+                    Ok(_) if claims.is_global_admin() => Ok(claims.role),
+                    Ok(_) => Err(AccessDenied::OutOfScope),
+                    Err(error) => Err(error.into()),
                 }
-                _ => Err(AccessDenied::OutOfScope),
-            },
+            }
             TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => {
                 Ok(claims.role)
             }
@@ -291,7 +302,7 @@ impl Auth {
                 (None, Some(maker)) => {
                     let (member, _) =
                         self.members.find(&maker, "").await?.ok_or(TokenValidationError::Revoked)?;
-                    let folders = self.members.folders(meta.shared_folders.iter().collect()).await?;
+                    let folders = self.folders.tree_for(slice::from_ref(&meta)).await?;
                     let creator = Claims::unrestricted().with_member(&member);
                     let limit = role_for_listed_document(&creator, &meta, &folders);
                     return Ok((
@@ -310,7 +321,7 @@ impl Auth {
         &self,
         claims: &Claims,
         meta: &Meta,
-        folders: &Folders,
+        folders: &FolderTree,
     ) -> Option<AccessRole> {
         let covers = match &claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) | TokenScope::Documents(_) => {
@@ -485,21 +496,21 @@ impl Auth {
     }
 }
 
-/// Returns the role that a token for several documents grants for a listed document. `folders` must include
-/// the document's shared folders.
-pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
+/// Returns the role that a token for several documents grants for a listed document.
+pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &FolderTree) -> Option<AccessRole> {
     match &claims.scope {
-        TokenScope::Everything => Some(claims.role),
-        // A subdocument inherits its parent's permissions.
-        TokenScope::Workspace(own) if *own != meta.workspace || scope::root_document(&meta.id) != meta.id => {
-            None
-        }
-        TokenScope::Workspace(_) if claims.token.as_ref().is_some_and(|token| !token.covers(&meta.id)) => {
-            None
-        }
-        TokenScope::Workspace(_) => {
-            let inherited = folders.granted_role(&meta.shared_folders, claims);
-            claims.cap_role(claims.granted_role(&meta.sharing).max(inherited).filter(|_| !meta.quarantined))
+        TokenScope::Everything if claims.has_unconditional_access() => Some(claims.role),
+        TokenScope::Workspace(own) if *own != meta.workspace => None,
+        TokenScope::Everything | TokenScope::Workspace(_) => {
+            // A subdocument inherits its parent's permissions.
+            let is_subdocument = scope::root_document(&meta.id) != meta.id;
+            if is_subdocument || claims.token.as_ref().is_some_and(|token| !token.covers(&meta.id)) {
+                None
+            } else if meta.quarantined {
+                claims.cap_role(claims.is_global_admin().then_some(AccessRole::Admin))
+            } else {
+                claims.cap_role(folders.granted_role(claims, meta))
+            }
         }
         TokenScope::Documents(patterns) => {
             patterns.iter().any(|it| it.covers(&meta.id)).then_some(claims.role)

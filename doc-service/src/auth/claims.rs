@@ -216,9 +216,22 @@ impl Claims {
     pub(super) fn cap_role(&self, granted: Option<AccessRole>) -> Option<AccessRole> {
         match self.role {
             role if self.token.is_some() => granted.min(Some(role)),
-            role if role == AccessRole::Admin || self.scope == TokenScope::Everything => Some(role),
+            role if self.has_unconditional_access() => Some(role),
             AccessRole::Read | AccessRole::Comment => granted.min(Some(self.role)),
+            // An editor of the team can be a manager, but a token is never stronger than it was signed.
+            AccessRole::Write if self.member().is_none() => granted.min(Some(self.role)),
             _ => granted,
+        }
+    }
+
+    /// Returns true if sharing settings do not apply to the caller. Such a token can only be signed with the
+    /// operator's keys. Sharing settings apply to all members, even administrators.
+    pub fn has_unconditional_access(&self) -> bool {
+        match self.scope {
+            _ if self.member().is_some() => false,
+            TokenScope::Everything => true,
+            TokenScope::Workspace(_) => self.role == AccessRole::Admin,
+            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => false,
         }
     }
 

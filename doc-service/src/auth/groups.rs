@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use rustidocs_document::catalog::Sharing;
 use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_document::users::member::{Group, MemberState};
 use rustidocs_runtime::rng::random_id;
 use shared::error_code::ErrorCode;
@@ -21,9 +22,13 @@ pub const PREFIX: &str = "group-";
 const GROUPS_MAX: usize = 200;
 
 impl Claims {
-    /// Returns the highest role that sharing settings grant to the caller in any way.
+    /// Returns the highest role that sharing settings grant to the caller, other than as the owner.
     pub fn granted_role(&self, sharing: &Sharing) -> Option<AccessRole> {
-        sharing.role_of(self.member()).max(self.named_role(sharing))
+        let specific = match self.member() {
+            Some(_) => self.named_role(sharing),
+            None => sharing.people.get(APPLICATIONS).copied(),
+        };
+        specific.max(sharing.workspace)
     }
 
     /// Returns the highest role that sharing settings grant to the caller by name, or to one of their groups.

@@ -15,9 +15,11 @@ use shared::resp::Value;
 use shared::slot::Slot;
 use tokio::sync::broadcast::Receiver;
 
-use super::members::MEMBERS_KEY;
 use crate::runtime::announce::PermissionChange;
 use crate::runtime::cluster_status::is_slot_down;
+
+/// The key of the hash with the member list.
+pub const MEMBERS_KEY: &str = "docs:members";
 
 /// Interval between reads of the list, in case a change notification is lost.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
@@ -64,23 +66,34 @@ impl MemberCache {
         Some(snapshot.as_ref().filter(is_usable)?.fields.get(name).cloned().unwrap_or(Value::Null))
     }
 
+    /// Returns true while the copy stands in for the cluster.
+    pub(super) fn is_in_use(&self, now: Instant) -> bool {
+        self.optional_field_during_outage("", now).is_some()
+    }
+
     /// Stops using the copy until it has been refreshed.
     pub(super) fn invalidate(&self) {
         self.version.fetch_add(1, Ordering::SeqCst);
     }
 
-    /// Keeps the copy up to date. `changes` reports permission changes.
+    /// Keeps the copy up to date. `changes` reports permission changes. `refresh_folders` runs with each
+    /// read, so that the copy of the folders is never older than this one.
     pub(super) async fn refresh(
         &self,
         client: &Client,
         mut changes: Receiver<PermissionChange>,
+        refresh_folders: impl AsyncFn() -> Result<(), ClientError>,
     ) -> Infallible {
         loop {
             let (began, version) = (Instant::now(), self.version.load(Ordering::SeqCst));
             let mut interval = REFRESH_INTERVAL;
             // Without a majority of other shards, the copy could never be used.
             if client.slot_map().shards().len() > 2 {
-                match timeout(READ_TIMEOUT, client.call(Command::new("HGETALL").key(MEMBERS_KEY))).await {
+                let read = async {
+                    refresh_folders().await?;
+                    client.call(Command::new("HGETALL").key(MEMBERS_KEY)).await
+                };
+                match timeout(READ_TIMEOUT, read).await {
                     Ok(Ok(hash)) => self.store(hash, version, began),
                     // A slow script keeps everyone else from changing the list, too.
                     Ok(Err(ClientError::Server(error))) if error.code() == "BUSY" => {

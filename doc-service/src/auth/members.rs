@@ -2,8 +2,7 @@
 //!
 //! The `ID` field stores a member, and each `ID/PASS` field stores one of that member's sessions or
 //! invitations. A token references both fields and is only valid while both exist. The hash contains none
-//! of these tokens. Each `folder:ID` field stores a shared folder, each `group-ID` field a group, and
-//! `policy:links` the link policy.
+//! of these tokens. Each `group-ID` field stores a group, and `policy:links` the link policy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +10,7 @@ use std::sync::Arc;
 use rustidocs_document::api::Stored;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::collaborator::is_deceptive;
-use rustidocs_document::users::member::{Budget, Group, MemberState, TeamMember};
+use rustidocs_document::users::member::{Budget, ERASED_NAME, Group, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng::random_id;
 use rustidocs_runtime::time::Instant;
@@ -25,17 +24,14 @@ use shared::resp::Value;
 use super::AccessRole;
 use super::claims::TokenLimits;
 use super::email::EmailState;
-use super::folders::{self, Folders};
 use super::groups;
 use super::lifetime::now_secs;
 use super::link_policy::{self, LinkPolicy};
+pub use super::member_cache::MEMBERS_KEY;
 use super::member_cache::MemberCache;
 use super::provider_state::ProviderState;
 use super::revocations::Revocations;
 use crate::runtime::outbox::cluster_error_code;
-
-/// The key of the hash.
-pub const MEMBERS_KEY: &str = "docs:members";
 
 /// Maximum number of attempts per update. An attempt fails if the data is modified concurrently.
 const TRIES: usize = 16;
@@ -44,7 +40,7 @@ const TRIES: usize = 16;
 #[derive(Debug)]
 pub struct Members {
     client: Client,
-    pub(super) cache: MemberCache,
+    pub(super) cache: Arc<MemberCache>,
     revocations: Arc<Revocations>,
 }
 
@@ -106,13 +102,11 @@ pub struct Account {
     pub passes: BTreeMap<String, MemberCredential>,
 }
 
-/// All members and shared folders.
+/// All members and groups.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Team {
     /// The members by id.
     pub accounts: BTreeMap<String, Account>,
-    /// The shared folders.
-    pub folders: Folders,
     /// The groups by id.
     pub groups: BTreeMap<String, Group>,
     /// The rules for share links.
@@ -151,10 +145,10 @@ impl MemberError {
 impl Members {
     /// Opens the member store using the given cluster client.
     pub fn new(client: Client, revocations: Arc<Revocations>) -> Members {
-        Members { client, revocations, cache: MemberCache::default() }
+        Members { client, revocations, cache: Arc::default() }
     }
 
-    /// Reads all members and shared folders.
+    /// Reads all members and groups.
     ///
     /// # Errors
     ///
@@ -206,27 +200,6 @@ impl Members {
         let member =
             account.filter(|it| !it.provider.is_rejected).map(|it| it.member).filter(TeamMember::has_access);
         Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
-    }
-
-    /// Reads the shared folders with these ids, skipping any that no longer exist.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the cluster request fails.
-    pub async fn folders(&self, ids: BTreeSet<&String>) -> Result<Folders, ClientError> {
-        let fields: Vec<_> = ids.iter().map(|id| format!("{}{id}", folders::PREFIX)).collect();
-        let cached = fields.iter().map(|field| self.cache.field_during_outage(field, Instant::now()));
-        let values = match cached.collect::<Option<Vec<_>>>() {
-            Some(values) => values,
-            None => {
-                let get = fields.iter().fold(Command::new("HMGET").key(MEMBERS_KEY), Command::arg);
-                self.client.call(get).await?.into_elements().unwrap_or_default()
-            }
-        };
-        let found = ids.into_iter().zip(&values).filter_map(|(id, json)| Some((id.clone(), read(json)?)));
-        let mut folders = Folders(found.collect());
-        folders.revoke(&self.revocations);
-        Ok(folders)
     }
 
     /// Reads the rules for share links.
@@ -291,7 +264,6 @@ impl Team {
     /// Reapplies revocations. A member whose account is outdated is suspended, and loses their groups and an
     /// email address that may have been replaced.
     pub fn revoke(&mut self, revoked: &Revocations) {
-        self.folders.revoke(revoked);
         self.link_policy.revoke(revoked);
         self.groups.retain(|id, _| !revoked.contains(id));
         for (id, account) in &mut self.accounts {
@@ -307,11 +279,10 @@ impl Team {
         }
     }
 
-    /// Returns the ids that grant access: groups, members, their credentials, and the versions of members,
-    /// folders and the link policy.
+    /// Returns the ids that grant access: groups, members, their credentials, and the versions of members
+    /// and the link policy.
     fn valid_ids(&self) -> BTreeSet<String> {
-        let mut ids: BTreeSet<_> = self.folders.0.values().map(|it| it.version.clone()).collect();
-        ids.insert(self.link_policy.version_id());
+        let mut ids = BTreeSet::from([self.link_policy.version_id()]);
         ids.extend(self.groups.keys().cloned());
         for (id, account) in self.accounts.iter().filter(|(_, it)| it.member.state != MemberState::Removed) {
             ids.extend(account.passes.keys().cloned().chain([id.clone(), account.version_id()]));
@@ -335,20 +306,12 @@ impl Team {
     pub fn from_fields<'f>(fields: impl Iterator<Item = (&'f str, &'f [u8])> + Clone) -> Team {
         let accounts =
             fields.clone().filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
-        let folders = fields.clone().filter_map(|(field, json)| {
-            Some((field.strip_prefix(folders::PREFIX)?.to_owned(), serde_json::from_slice(json).ok()?))
-        });
         let groups = fields.clone().filter(|(field, _)| field.starts_with(groups::PREFIX));
         let groups =
             groups.filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
         let policy = fields.clone().find(|(field, _)| *field == link_policy::FIELD).map(|(_, json)| json);
         let link_policy = LinkPolicy::parse(policy);
-        let mut team = Team {
-            accounts: accounts.collect(),
-            folders: Folders(folders.collect()),
-            groups: groups.collect(),
-            link_policy,
-        };
+        let mut team = Team { accounts: accounts.collect(), groups: groups.collect(), link_policy };
         for ((id, pass), json) in fields.filter_map(|(field, json)| Some((field.split_once('/')?, json))) {
             if let Some((account, read)) = team.accounts.get_mut(id).zip(serde_json::from_slice(json).ok()) {
                 account.passes.insert(pass.to_owned(), read);
@@ -359,10 +322,8 @@ impl Team {
 
     /// Serializes to hash fields.
     pub fn fields(&self) -> BTreeMap<String, String> {
-        let folders = self.folders.0.iter();
-        let mut fields: BTreeMap<_, _> =
-            folders.map(|(id, it)| (format!("{}{id}", folders::PREFIX), json!(it).to_string())).collect();
-        fields.extend(self.groups.iter().map(|(id, group)| (id.clone(), json!(group).to_string())));
+        let groups = self.groups.iter().map(|(id, group)| (id.clone(), json!(group).to_string()));
+        let mut fields = BTreeMap::from_iter(groups);
         if !self.link_policy.version.is_empty() {
             fields.insert(link_policy::FIELD.to_owned(), json!(self.link_policy).to_string());
         }
@@ -543,6 +504,23 @@ impl Account {
         self.member.state = MemberState::Removed;
         self.provider = ProviderState::default();
         self.passes.clear();
+    }
+
+    /// Erases everything that identifies a removed member.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the member has not been removed.
+    pub fn erase(&mut self) -> Result<(), MemberError> {
+        if self.member.state != MemberState::Removed {
+            return Err(MemberError::Conflict(ErrorCode::Conflict, "remove the member first".into()));
+        }
+        self.member.name = ERASED_NAME.to_owned();
+        self.member.email = None;
+        self.email = EmailState::default();
+        self.subject = None;
+        self.issuer = None;
+        Ok(())
     }
 }
 

@@ -15,7 +15,7 @@
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
 //! - [`email`]: confirming and changing an address. [`personal_tokens`]: for members' scripts and agents.
 //! - `provider_checks`: keeps accounts in step with the identity provider. `provider_state`: their data.
-//! - [`folders`]: shared folders, whose documents inherit their permissions. [`groups`]: groups of members.
+//! - [`folders`]: the folder tree, from which documents inherit access. [`groups`]: groups of members.
 //! - `member_cache`: a copy of the member list for when its shard is down.
 //! - [`revocations`]: keeps access revoked after a repair or a restore.
 //! - [`allowed_origins`]: allowed origins and hosts. [`quota`]: per-user concurrency limits. [`permits`]:
@@ -55,7 +55,7 @@ pub(crate) mod settings;
 pub mod sign_in;
 mod signature;
 
-pub use actions::{Action, Resource};
+pub use actions::{Action, AuthorizedDocument, Resource};
 pub use authorization::Authorization;
 pub use authorizer::Auth;
 pub use claims::{AccessRole, Claims, Identity};

@@ -56,7 +56,8 @@ impl Revocations {
     /// Restricts a document to administrators if its sharing settings are outdated.
     pub fn restrict(&self, meta: Meta) -> Meta {
         if self.is_outdated(&meta) {
-            Meta { sharing: Sharing::default(), shared_folders: Vec::new(), ..meta }
+            let (folder_id, folder, shared_folders) = Default::default();
+            Meta { sharing: Sharing::default(), folder_id, folder, shared_folders, ..meta }
         } else {
             meta
         }

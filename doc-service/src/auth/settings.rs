@@ -73,6 +73,10 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_audience: Vec<String>,
+    /// Id of the folder for documents that no member creates, such as those written over Redis. Everyone with
+    /// access to the folder can open them. Without it, only administrators and applications can
+    #[arg(long, env = "RUSTIDOCS_DEFAULT_FOLDER", value_name = "ID")]
+    pub default_folder: Option<String>,
     /// SMTP server for notifications and sign-in links: `smtps://USER:PASSWORD@HOST`, or
     /// `smtp://USER:PASSWORD@HOST?tls=required` for STARTTLS. Use the environment variable to keep the
     /// password out of the process list
@@ -111,6 +115,8 @@ pub struct AuthSettings {
     pub oidc: Option<OidcSettings>,
     /// The SMTP server, if the service sends email.
     pub mail: Option<MailSettings>,
+    /// The id of the folder for documents that no member creates.
+    pub default_folder: Option<String>,
     /// The origins that can use the service.
     pub allowed_origins: AllowedOrigins,
 }
@@ -205,7 +211,15 @@ impl AuthSettings {
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
         let (from, url) = (flags.mail_from.unwrap_or_default(), flags.public_url.unwrap_or_default());
         let mail = flags.smtp.map(|smtp| MailSettings::new(&smtp, &from, &url)).transpose()?;
-        Ok(AuthSettings { secret_file, public_key, jwks, oidc, mail, allowed_origins })
+        Ok(AuthSettings {
+            secret_file,
+            public_key,
+            jwks,
+            oidc,
+            mail,
+            default_folder: flags.default_folder,
+            allowed_origins,
+        })
     }
 }
 

@@ -22,10 +22,10 @@ use std::sync::Arc;
 use calls::queue::{CallQueues, Work};
 use calls::{ApiCall, CallResponse, Problem};
 use registry::Registry;
-use shared::names::DocumentId;
 use tokio::sync::oneshot;
 use view::tabs::BrowserTabs;
 
+use crate::auth::AuthorizedDocument;
 use crate::service::Service;
 use crate::store::export::ReplicaUse;
 
@@ -64,14 +64,14 @@ impl Replicas {
         &self.registry.service
     }
 
-    /// Executes an API call. The caller must have checked permissions. Once a write has started, it continues
+    /// Executes an API call. Once a write has started, it continues
     /// even if the future is dropped.
     ///
     /// # Errors
     ///
     /// Returns a [`Problem`] describing the failure. The document is unchanged unless the error code is
     /// `unconfirmed`.
-    pub async fn call(&self, id: &DocumentId, call: ApiCall) -> Result<CallResponse, Problem> {
+    pub async fn call(&self, id: &AuthorizedDocument, call: ApiCall) -> Result<CallResponse, Problem> {
         self.submit(id, call).await?.await
     }
 
@@ -83,7 +83,7 @@ impl Replicas {
     /// Fails if the queue is full, or a revision in the call cannot be looked up right now.
     pub async fn submit(
         &self,
-        id: &DocumentId,
+        id: &AuthorizedDocument,
         mut call: ApiCall,
     ) -> Result<impl Future<Output = Result<CallResponse, Problem>> + use<>, Problem> {
         calls::revision::resolve_call(self.service(), id, &mut call).await?;

@@ -26,8 +26,8 @@ use super::view::browsers::BrowserInput;
 use super::view::request::{RequestError, SequencedRequest};
 use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
-use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
+use crate::auth::{AuthorizedDocument, Permissions};
 use crate::runtime::log::replica_span;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
@@ -77,7 +77,7 @@ impl Registry {
     /// Fails if the document does not exist, is not a spreadsheet, or cannot be opened right now.
     pub async fn add_viewer(
         self: &Arc<Self>,
-        id: &DocumentId,
+        id: &AuthorizedDocument,
         permissions: Permissions,
         author: Author,
     ) -> Result<Viewer, CloseReason> {
@@ -101,7 +101,7 @@ impl Registry {
         Ok(Viewer { id, replica, view_outbox })
     }
 
-    /// Subscribes to a document's events. The caller must have checked permissions. The stream resumes after
+    /// Subscribes to a document's events. The stream resumes after
     /// the `base` revision if the later events are still buffered, and otherwise starts with the full
     /// content.
     ///
@@ -110,7 +110,7 @@ impl Registry {
     /// Fails if the document does not exist, cannot be loaded right now, or has too many subscribers.
     pub async fn subscribe(
         self: &Arc<Self>,
-        id: &DocumentId,
+        id: &AuthorizedDocument,
         base: Option<u64>,
     ) -> Result<EventFollower, Problem> {
         let replica = self.open(id).await?;

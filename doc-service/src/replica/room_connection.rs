@@ -16,6 +16,7 @@ use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
+use crate::auth::AuthorizedDocument;
 use crate::room::registry::Membership;
 use crate::room::save::load::Size;
 use crate::room::size::NO_MEMORY;
@@ -162,7 +163,9 @@ impl RoomConnection {
     ) -> Result<RoomConnection, CloseReason> {
         let received = Arc::new(AtomicU64::new(0));
         let outbox = Outbox::with_extras(Extras::Authors, received.clone());
-        let member = service.directory.join(id, outbox.clone(), true).await?;
+        // A replica serves all users, each of whom is authorized when they use it.
+        let id = AuthorizedDocument::for_cluster_client(id.clone());
+        let member = service.directory.join(&id, outbox.clone(), true).await?;
         let (to_room, requests) = mpsc::channel(SHEET_OUTGOING_MAX);
         task::spawn(forward_to_room(member, requests, outbox.clone()));
         let connection = RoomConnection { outbox, received, to_room };

@@ -27,6 +27,8 @@ pub struct Event<'a> {
     pub guest_name: Option<&'a str>,
     /// The document, or `None` for a folder.
     pub document: Option<&'a DocumentId>,
+    /// The id of the folder, if there is no document.
+    pub folder: Option<&'a str>,
     /// The document's title, or the folder's path.
     pub title: &'a str,
     /// The comment. It is only sent by email, so that a deleted comment does not remain in an inbox.
@@ -41,7 +43,7 @@ impl Service {
         event: Event<'_>,
         recipients: Vec<(&TeamMember, InboxKind, Option<AccessRole>)>,
     ) {
-        let Event { claims, guest_name, document, title, text } = event;
+        let Event { claims, guest_name, document, folder, title, text } = event;
         let by = Author { name: claims.author().name.or(guest_name.map(From::from)), ..claims.author() };
         let cause = claims.holder().map(|it| it.key).unwrap_or_default();
         let mut additions = Vec::new();
@@ -53,10 +55,19 @@ impl Service {
             {
                 continue;
             }
-            let subject = document.map_or(title, DocumentId::as_str);
+            let subject = document.map(DocumentId::as_str).or(folder);
             let id = format!("{:x}", Sha1::digest(json!([kind, by.id, by.link, subject, role]).to_string()));
             let (by, title, id_text) = (by.clone(), title.to_owned(), document.map(DocumentId::to_string));
-            let item = InboxItem { id, time: now_ms(), kind, by, title, document: id_text, role };
+            let item = InboxItem {
+                id,
+                time: now_ms(),
+                kind,
+                by,
+                title,
+                document: id_text,
+                folder: folder.map(str::to_owned),
+                role,
+            };
             if let Some((mail, email)) = self.mail.as_ref().zip(member.email.as_ref()) {
                 let is_request = kind == InboxKind::AccessRequest;
                 let path = document.filter(|_| !is_request).map_or("/".into(), DocumentId::web_app_path);

@@ -1,9 +1,12 @@
 //! Shared state and document operations used by all endpoints (WebSocket, HTTP, and the control channel).
 //!
-//! - `sharing`: changes who has access to documents and folders. `inbox`: notifies members.
+//! - `sharing`: changes who has access to documents. `folders`: files them. `inbox`: notifies members.
+//! - `erasure`: erases a former member's name.
 //! - `upkeep`: background work for revocations, budgets and the audit log.
 //! - `retention`: background work that expires old versions and counts the rest.
 
+mod erasure;
+mod folders;
 mod inbox;
 mod retention;
 mod sharing;
@@ -21,12 +24,11 @@ use rustidocs_runtime::time::{Instant, now_ms};
 use rustidocs_runtime::{rng, task};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
-pub use sharing::{cannot_change_access, with_initial_access};
 
 use crate::auth::quota::Quotas;
 use crate::auth::revocations::sharing_id;
 use crate::auth::settings::OidcSettings;
-use crate::auth::{Auth, Claims, Keys, PermitPool, PoolPermit};
+use crate::auth::{Auth, AuthorizedDocument, Claims, Keys, PermitPool, PoolPermit};
 use crate::config::ServerSettings;
 use crate::room::Context;
 use crate::room::registry::RoomRegistry;
@@ -39,7 +41,7 @@ use crate::runtime::log::UnauthenticatedLog;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
-use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup, Sharing};
+use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup, OwnerlessPolicy};
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
@@ -112,7 +114,10 @@ impl Service {
         let metrics = Arc::new(Metrics::default());
         let memory = Arc::new(MemoryBudget::new(settings.memory));
         let beat = TickOrigin(Instant::now());
-        let catalog = Catalog::new(client.clone());
+        let catalog = Catalog::new(client.clone()).with_ownerless_policy(OwnerlessPolicy {
+            has_members: keys.as_ref().is_some_and(Keys::can_sign),
+            folder_id: settings.auth.default_folder.clone().unwrap_or_default(),
+        });
         let live_workbooks = Arc::new(LiveWorkbooks::default());
         let context = Context {
             live_workbooks: live_workbooks.clone(),
@@ -174,7 +179,7 @@ impl Service {
     /// in time. Errors from `make` are passed through.
     pub async fn export<T: Send + 'static>(
         &self,
-        id: &DocumentId,
+        id: &AuthorizedDocument,
         make: impl FnOnce(EncodedDocument) -> Result<T, ExportError> + Send + 'static,
     ) -> Result<T, CatalogError> {
         // A document that is only open in the background reflects a `SET` at once, as a closed one does.
@@ -233,7 +238,7 @@ impl Service {
     /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
     /// if the cluster request fails.
     pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
-        let meta = self.info(id).await?;
+        let meta = self.auth.folders.locate(self.info(id).await?).await?;
         let mut trashed = None;
         if let Some(history) = &self.history {
             // Text that was just written with `SET` is not in the log yet. Logging it fails if the cluster is
@@ -247,8 +252,7 @@ impl Service {
         let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.on_behalf_of(by).delete(&meta).await?;
         self.finder.erase_deleted();
-        let is_open = meta.sharing == Sharing::open() && meta.shared_folders.is_empty();
-        let sharing = (!is_open).then(|| sharing_id(&meta));
+        let sharing = (!meta.sharing.is_ownerless_default()).then(|| sharing_id(&meta));
         self.auth.revocations.add(links.into_iter().map(|link| link.id).chain(sharing).collect()).await;
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;
@@ -268,6 +272,7 @@ impl Service {
     /// Fails if the id is already in use or a cluster request fails.
     pub async fn create(&self, meta: Meta, by: &Claims) -> Result<Meta, CatalogError> {
         self.catalog.on_behalf_of(by).insert(&meta, Vec::new()).await?;
+        self.keep_folder(&meta).await;
         // A client that connected before the document was created will have opened it as plain text.
         if meta.options() != DocumentKind::Text.into() {
             self.directory.reload(&meta.id).await;

@@ -37,6 +37,7 @@ impl Service {
         tokio::select! {
             biased;
             never = self.sync_revocations() => never,
+            never = Box::pin(self.migrate_folders()) => never,
             never = self.track_budgets() => never,
             never = self.maintain_audit_log() => never,
             never = self.finder.run() => never,

@@ -180,7 +180,7 @@ fn invalid_cursor() -> CatalogError {
 /// Returns the error for a [`PageBreak`] that is no longer in its list.
 pub fn outdated_cursor() -> CatalogError {
     let message = "the items at this cursor are no longer in the list: start again without a cursor";
-    CatalogError::Conflict(ErrorCode::Conflict, message.to_owned())
+    CatalogError::Rejected(ErrorCode::Conflict, message.to_owned())
 }
 
 #[cfg(test)]

@@ -14,7 +14,8 @@ const selected = name => dropdown(name).evaluate(select => select.selectedOption
 /** The number of requests that have changed sharing settings or members. */
 let changes = 0
 page.on('request', request => {
-  if (request.method() !== 'GET' && /\/(sharing|folders|members)\b/.test(request.url())) changes++
+  const isChange = request.method() !== 'GET' && !request.url().endsWith('/previews')
+  if (isChange && /\/(sharing|folders|members)\b/.test(request.url())) changes++
 })
 
 async function press (...keys) {
@@ -22,12 +23,18 @@ async function press (...keys) {
 }
 
 /** Presses a button, and checks that this is the only change that was sent since the last one. */
-async function confirm (name) {
+async function confirm (name, gainers) {
   assert.equal(changes, 0, 'a change was sent without confirmation')
   await press('Tab')
   const pressed = await button(name).elementHandle()
   assert(await pressed.evaluate(element => element === document.activeElement), `${name} has focus`)
   await press('Enter')
+  if (gainers !== undefined) {
+    const question = page.getByRole('dialog', { name: /more access/ })
+    await question.waitFor()
+    assert.deepEqual([await question.locator('.who').allTextContents(), changes], [gainers, 0])
+    await button('Continue').click()
+  }
   await until('the list is reloaded', () => pressed.evaluate(element => !element.isConnected))
   assert.equal(changes, 1)
   changes = 0
@@ -78,7 +85,7 @@ await serve({
 
   async changeAccess () {
     await browse('All members', 'Viewer')
-    await confirm('Save: All members')
+    await confirm('Save: All members', ['Mara', 'Mia'])
     await browse('Mike', 'Owner')
     await confirm('Save: Mike')
   },

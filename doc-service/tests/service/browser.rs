@@ -210,6 +210,8 @@ fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
     does("POST /documents/plan/commands", json!({ "commands": [{ "do": "append", "text": "Monday" }] }));
     does("POST /documents", json!({ "kind": "sheet", "title": "Costs", "id": "costs" }));
     does("PUT /documents/costs/values/A1", json!({ "values": [["tea"], ["cake"], ["milk"]] }));
+    admin.share_with_all("plan");
+    admin.share_with_all("costs");
     let member = does("POST /members", json!({ "name": "Ana", "role": "write", "program": true }));
     let mut ana = Yjs::run(&["offline.mjs", &stage.address(), member["token"].as_str().unwrap()]);
     ana.call("visit", json!({}));

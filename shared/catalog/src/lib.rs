@@ -339,7 +339,8 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
     let key = meta.id.meta_key();
     let optional = [
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
-        ("folder", meta.folder.clone()),
+        ("folder_id", meta.folder_id.clone()),
+        ("folder", meta.legacy_folder().to_owned()),
         ("former_paths", meta.former_paths.clone()),
         ("line_endings", meta.line_endings.clone()),
         ("changed_by", meta.changed_by.clone()),

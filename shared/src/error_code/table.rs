@@ -54,9 +54,9 @@ error_codes! {
     ReadOnly = "read_only", 403;
     /// The service does not accept requests for this host, or from this origin.
     ForbiddenOrigin = "forbidden_origin", 403;
-    /// Only the owner or a manager can make this change to a folder or document.
+    /// The folder does not exist, or the caller's role for it does not allow this change.
     FolderAccess = "folder_access", 403;
-    /// Moving the document `name` would change who has access, which only its owner can do.
+    /// Moving the document or folder `name` would change who has access, or who owns it.
     MoveChangesAccess { name: String } = "move_changes_access", 403;
 
     // Missing resources
@@ -154,11 +154,11 @@ error_codes! {
     OwnAccount = "own_account", 409;
     /// The new owner must be another member, who is an editor or an administrator.
     InvalidOwner = "invalid_owner", 409;
-    /// A shared folder called `name` already exists.
-    FolderExists { name: String } = "folder_exists", 409;
-    /// Other members also use a folder called `name`, so it cannot be shared.
-    FolderInUse { name: String } = "folder_in_use", 409;
-    /// The member already owns `limit` shared folders.
+    /// The path `name` is that of a shared folder, or of several folders. Use a folder id instead.
+    AmbiguousFolder { name: String } = "ambiguous_folder", 409;
+    /// A folder that contains documents or other folders cannot be deleted.
+    FolderNotEmpty = "folder_not_empty", 409;
+    /// The member has already created `limit` folders.
     TooManyFolders { limit: usize } = "too_many_folders", 409;
     /// The team already has `limit` members.
     TooManyMembers { limit: usize } = "too_many_members", 409;

@@ -25,8 +25,12 @@ pub const SIGN_INS_MAX: usize = 32;
 /// Minutes until a sign-in link that was sent by email expires.
 pub const SIGN_IN_LINK_MINUTES: u64 = 15;
 
-/// Maximum number of shared folders that one member can own.
-pub const MEMBER_FOLDERS_MAX: usize = 200;
+/// Maximum number of folders that one member, or all applications together, can create. Recently deleted
+/// folders count too.
+pub const MEMBER_FOLDERS_MAX: usize = 5_000;
+
+/// Maximum number of levels of folders.
+pub const FOLDER_DEPTH_MAX: usize = 32;
 
 /// Maximum number of items in a member's inbox. At the limit, the oldest item is removed.
 pub const INBOX_ITEMS_MAX: usize = 200;

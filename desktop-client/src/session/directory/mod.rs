@@ -44,7 +44,9 @@ pub struct DocumentDetails {
     pub modified: u64,
     /// The user's role for this document.
     pub role: Option<AccessRole>,
-    /// The folder that contains the document. Empty if there is none.
+    /// The id of the folder that contains the document. Empty if there is none.
+    pub folder_id: String,
+    /// The path of that folder.
     pub folder: String,
     /// The name of the user who last edited the document. May be empty.
     pub changed_by: String,
@@ -68,7 +70,7 @@ pub struct ListFilter {
     pub search: String,
     /// The list view to show.
     pub view: DocumentListView,
-    /// The folder to list.
+    /// The id of the folder to list.
     pub folder: Option<String>,
 }
 
@@ -94,7 +96,7 @@ pub enum DirectoryRequest {
         kind: DocumentKind,
         /// The document title.
         title: String,
-        /// The folder. Ignored without a document service.
+        /// The id of the folder. Ignored without a document service.
         folder: Option<String>,
     },
     /// Renames a document.

@@ -72,7 +72,7 @@ impl ServiceDirectory {
             "{DOCUMENTS}?limit={DIRECTORY_DOCUMENTS_MAX}&search={search}&view={}",
             view.as_str().unwrap_or_default()
         );
-        path.extend(wanted.folder.as_deref().map(|folder| format!("&folder={}", path_segment(folder))));
+        path.extend(wanted.folder.as_deref().map(|folder| format!("&folder_id={}", path_segment(folder))));
         let answer = self.exchange(Method::GET, &path, None, deadline).await?;
         if answer.0 == StatusCode::NOT_FOUND {
             return Err(rejection(tr("No RustiDocs server was found at this address.")));
@@ -91,7 +91,7 @@ impl ServiceDirectory {
         title: &str,
         folder: Option<&str>,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
-        let wanted = json!({ "id": id.as_ref().map(DocumentId::as_str), "kind": kind, "title": title, "folder": folder });
+        let wanted = json!({ "id": id.as_ref().map(DocumentId::as_str), "kind": kind, "title": title, "folder_id": folder });
         let answer = self.exchange(Method::POST, DOCUMENTS, Some(&wanted), DIRECTORY_DEADLINE).await?;
         if let (StatusCode::CONFLICT | StatusCode::FORBIDDEN, Some(id)) = (answer.0, id) {
             // A viewer cannot create documents, but can open an existing one.

@@ -13,7 +13,9 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::users::AccessRole;
-use rustidocs_document::users::member::{Budget, BudgetUsage, MemberSession, MemberState, TeamMember};
+use rustidocs_document::users::member::{
+    Budget, BudgetUsage, ERASED_NAME, MemberSession, MemberState, TeamMember,
+};
 use serde_json::{Value, json};
 
 use crate::i18n::{msgid, tr};
@@ -101,7 +103,22 @@ impl Panel<MembersDialog> {
         let own: Option<String> = self.api.fetch_field("/access", "member").await?;
         let members: Vec<TeamMember> = self.api.list("/members").await?;
         self.parts.list.set(members.iter().filter_map(|member| self.row(member, own.as_deref())));
+        let removed = members.iter().filter(|it| it.state == MemberState::Removed && it.name != ERASED_NAME);
+        self.parts.list.extend(removed.map(|member| self.removed_row(member)));
         Ok(())
+    }
+
+    fn removed_row(self: &Rc<Self>, TeamMember { id, name, email, .. }: &TeamMember) -> adw::ActionRow {
+        let path = format!("/members/{id}/personal-data");
+        let question = tr!("Erase {name}?", name);
+        let erase = self.button(tr("Erase"), &format!("{}: {name}", tr("Erase")), async move |panel| {
+            let hint = tr("Their name and address will be deleted from the member list and from comments.");
+            if dialogs::confirm(&panel.window, [&question, hint, tr("Erase")]).await.is_some() {
+                panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
+            }
+            Box::pin(panel.read()).await
+        });
+        row(name, &join_details(&[email.as_deref().unwrap_or_default(), tr("Removed")]), [erase.upcast()])
     }
 
     fn row(

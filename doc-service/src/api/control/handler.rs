@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use super::request::{CommandsRequest, ControlEvent, ControlRequest, Op};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery};
 use crate::replica::calls::{ApiCall, CallResponse, CommandEnvelope, Problem, inbox};
@@ -104,7 +104,7 @@ async fn submit(
     call.options.author.name = name.map(|name| Collaborator::new(&name, None).name);
     call.options.origin = Origin::Redis;
     call.options.request = Some(request_id).filter(|id| !id.is_null());
-    Ok(Box::pin(replicas.submit(&document_id(&document)?, call).await?))
+    Ok(Box::pin(replicas.submit(&authorized(&document)?, call).await?))
 }
 
 async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
@@ -112,7 +112,7 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
     let everybody = unrestricted();
     let read = async |document: String, locale: Option<String>, read| {
         let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(read))?;
-        Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
+        Ok(replicas.call(&authorized(&document)?, call).await?.into_message())
     };
     match op {
         Op::Open { document } => {
@@ -131,7 +131,8 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
         Op::Create { kind, title, document, workspace, keep_deleted } => {
             let new =
                 NewDocument { kind, id: document, title, workspace, keep_deleted, ..NewDocument::default() };
-            Ok(json!(service.create(Catalog::build_meta(new)?, &everybody).await?))
+            let meta = service.with_initial_access(&everybody, Catalog::build_meta(new)?).await?;
+            Ok(json!(service.create(meta, &everybody).await?))
         }
         Op::List { workspace, search, limit, cursor } => {
             let workspace = validate_workspace(workspace)?;
@@ -141,7 +142,8 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
         }
         Op::Info { document } => Ok(document_info(service, &document_id(&document)?).await?),
         Op::Rename { document, title } => {
-            Ok(json!(service.catalog.rename(service.info(&document_id(&document)?).await?, title).await?))
+            let meta = service.describe(&everybody, service.info(&document_id(&document)?).await?).await?;
+            Ok(json!(service.catalog.rename(meta, title).await?))
         }
         Op::Delete { document } => {
             let id = document_id(&document)?;
@@ -164,11 +166,15 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
 }
 
 async fn document_info(service: &Service, id: &DocumentId) -> Result<Value, CatalogError> {
-    let mut answer = json!(service.info(id).await?);
+    let mut answer = json!(service.auth.folders.locate(service.info(id).await?).await?);
     if let Some(clients) = service.directory.client_count(id).await {
         answer["clients"] = clients.into();
     }
     Ok(answer)
+}
+
+fn authorized(text: &str) -> Result<AuthorizedDocument, CatalogError> {
+    document_id(text).map(AuthorizedDocument::for_cluster_client)
 }
 
 fn document_id(text: &str) -> Result<DocumentId, CatalogError> {

@@ -22,7 +22,9 @@ use super::documents::{
 use super::layers::policy::{self, Policy};
 use super::layers::{logging, origin};
 use super::operations::{health, help, openapi, webhooks};
-use super::team::{access, all_links, audit, email, groups, inbox, links, members, session, sharing, tokens};
+use super::team::{
+    access, all_links, audit, email, folders, groups, inbox, links, members, session, sharing, tokens,
+};
 use super::{ApiState, HttpError, changes, mcp, web_app, websocket};
 use crate::replica::Replicas;
 
@@ -160,11 +162,13 @@ fn sharing_routes() -> Routes {
         (routes!(links::change, links::revoke), DEFAULT),
         (routes!(all_links::list), DEFAULT.slow()),
         (routes!(all_links::read_policy, all_links::write_policy), DEFAULT),
-        (routes!(sharing::share, sharing::update), DEFAULT),
+        (routes!(sharing::read, sharing::share, sharing::update), DEFAULT),
+        (routes!(sharing::preview), DEFAULT),
         (routes!(inbox::request_access), DEFAULT),
-        (routes!(sharing::list_folders), DEFAULT),
-        (routes!(sharing::share_folder, sharing::rename_folder, sharing::unshare_folder), DEFAULT),
-        (routes!(sharing::update_folder), DEFAULT),
+        (routes!(folders::list, folders::create), DEFAULT),
+        (routes!(folders::read, folders::update, folders::delete), DEFAULT),
+        (routes!(folders::read_sharing, folders::update_sharing), DEFAULT),
+        (routes!(folders::preview), DEFAULT),
         (routes!(sharing::release_all), DEFAULT),
     ])
 }
@@ -173,6 +177,7 @@ fn team_routes() -> Routes {
     register([
         (routes!(members::list, members::add), DEFAULT),
         (routes!(members::change, members::remove), DEFAULT),
+        (routes!(members::erase), DEFAULT.slow()),
         (routes!(members::invite), DEFAULT),
         (routes!(members::usage), DEFAULT),
         (routes!(email::change), DEFAULT),

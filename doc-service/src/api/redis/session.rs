@@ -20,6 +20,7 @@ use shared::resp;
 use tokio::sync::Notify;
 
 use super::Context;
+use crate::auth::AuthorizedDocument;
 use crate::replica::calls::revision::Revision;
 use crate::replica::calls::{Problem, inbox, messages};
 use crate::replica::events::EventFollower;
@@ -244,7 +245,8 @@ impl Session {
     /// Subscribes to the document's events. They continue after the last published one if possible, and
     /// otherwise start with the full content, so that subscribers never miss a change without noticing.
     async fn follow(&self, broadcast: &mut Broadcast) -> Result<(), ClientError> {
-        let follower = match self.context.replicas.registry.subscribe(&self.id, broadcast.revision).await {
+        let id = AuthorizedDocument::for_cluster_client(self.id.clone());
+        let follower = match self.context.replicas.registry.subscribe(&id, broadcast.revision).await {
             Ok(follower) => follower,
             // The document has been deleted.
             Err(problem) if problem.status().is_client_error() && broadcast.revision.take().is_some() => {

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::redact::{Redaction, changes_since};
 use rustidocs_runtime::time::{Instant, sleep_until};
-use shared::names::DocumentId;
 use shared::protocol::Message;
 
+use crate::auth::AuthorizedDocument;
 use crate::runtime::outbox::{CloseReason, OutboxFrame};
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
@@ -22,7 +22,7 @@ const PAUSE_FACTOR: u32 = 3;
 /// Filters the outgoing messages of one connection.
 pub(super) struct Redactor {
     service: Arc<Service>,
-    id: DocumentId,
+    id: AuthorizedDocument,
     kind: Option<DocumentKind>,
     shared: Option<Arc<SharedState>>,
     /// The generation of the last state that was sent.
@@ -30,7 +30,7 @@ pub(super) struct Redactor {
 }
 
 impl Redactor {
-    pub(super) fn new(service: Arc<Service>, id: DocumentId) -> Redactor {
+    pub(super) fn new(service: Arc<Service>, id: AuthorizedDocument) -> Redactor {
         Redactor { service, id, kind: None, shared: None, sent: None }
     }
 

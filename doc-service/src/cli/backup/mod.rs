@@ -41,6 +41,7 @@ use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
 use shared::names::{DocumentId, LAST_BACKUP_KEY};
 
+use crate::auth::folders::StoredFolder;
 use crate::auth::links::ShareLink;
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
@@ -71,6 +72,9 @@ struct Manifest {
     time: u64,
     /// The fields of the members hash.
     members: BTreeMap<String, String>,
+    /// The folders by id. Earlier versions stored theirs with the members.
+    #[serde(default)]
+    folders: BTreeMap<String, StoredFolder>,
     documents: Vec<ArchivedDocument>,
 }
 

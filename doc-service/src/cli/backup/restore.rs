@@ -6,8 +6,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::users::member::AuditAction;
+use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, now_ms};
@@ -15,8 +17,9 @@ use shared::names::DocumentId;
 
 use super::contents::{Archives, open_chain};
 use super::{ArchivedDocument, Manifest, OBJECTS, Report, SECRET};
+use crate::auth::folders::{FolderTree, legacy_folders};
 use crate::auth::members::Team;
-use crate::auth::{Claims, Identity, links};
+use crate::auth::{AuthorizedDocument, Claims, Identity, links};
 use crate::config::SECRET_FILE;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, WriteOp};
@@ -24,9 +27,10 @@ use crate::replica::calls::{ApiCall, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
-use crate::store::catalog::{Meta, MetaLookup, Sharing, new_sharing_version};
+use crate::store::catalog::{Meta, MetaLookup, new_sharing_version};
 use crate::store::comments::Comments;
 use crate::store::history;
+use crate::store::history::trash::restored_meta;
 use crate::store::history::versions::{Marker, RevertedEdits};
 
 struct Restorer {
@@ -87,6 +91,12 @@ pub(super) async fn restore(
     Ok(())
 }
 
+/// Returns `meta` with the sharing settings and the folder of `source`.
+fn with_access_of(source: &Meta, meta: Meta) -> Meta {
+    let Meta { sharing, folder_id, folder, shared_folders, .. } = source.clone();
+    Meta { sharing, folder_id, folder, shared_folders, ..meta }
+}
+
 impl ArchivedDocument {
     pub(super) fn history_dir(&self) -> String {
         history::history_dir(self.meta.id.as_str(), self.meta.created)
@@ -94,7 +104,7 @@ impl ArchivedDocument {
 }
 
 impl Restorer {
-    /// Restores the members, groups, shared folders and link policy that do not exist in this service.
+    /// Restores the members, groups, folders and link policy that do not exist in this service.
     async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
             Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
@@ -108,11 +118,6 @@ impl Restorer {
             archived.accounts.iter().for_each(|(id, account)| {
                 _ = team.accounts.entry(id.clone()).or_insert_with(|| account.clone())
             });
-            for (id, folder) in &archived.folders.0 {
-                if team.folders.id_of(&folder.path).is_none() {
-                    team.folders.0.entry(id.clone()).or_insert_with(|| folder.clone());
-                }
-            }
             for (id, group) in &archived.groups {
                 team.groups.entry(id.clone()).or_insert_with(|| group.clone());
             }
@@ -123,12 +128,28 @@ impl Restorer {
             Ok(team.accounts.len() - known)
         };
         let added = self.replicas.service().auth.members.update(add).await?;
+        self.restore_folders(contents).await?;
         if added > 0 {
             println!(
                 "Restored {added} members. Those whose role was lowered since the backup are suspended."
             );
         }
         Ok(())
+    }
+
+    async fn restore_folders(&self, contents: &Manifest) -> Result<(), ClientError> {
+        let legacy =
+            legacy_folders(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
+        let add = |tree: &mut FolderTree| {
+            for (id, folder) in &contents.folders {
+                if tree.get(id).is_none() {
+                    tree.set(id, folder.clone());
+                }
+            }
+            tree.adopt_folders(&legacy);
+            Ok(())
+        };
+        self.replicas.service().auth.folders.update(add).await.map(drop)
     }
 
     fn restore_secret(&mut self, file: &Path) -> Result<(), Failure> {
@@ -168,48 +189,51 @@ impl Restorer {
             }
             (is_same, marker.undone) =
                 (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
-            let has_owner = now.sharing.owner().is_some();
+            // A client that uploads a lost document creates it without an owner.
+            let ownerless = service.catalog.without_owner(now.clone());
+            let has_owner = now.sharing.owner().is_some()
+                || !now.folder_id.is_empty() && now.folder_id != ownerless.folder_id;
             // The users of another document must not receive this one's content.
             if !is_same
                 && (has_owner
                     || !now.shared_folders.is_empty()
-                    || !now.sharing.people.is_empty()
+                    || now.sharing.people.keys().any(|id| id != APPLICATIONS)
                     || now.workspace != meta.workspace
                     || !service.auth.links.list(id).await?.is_empty())
             {
                 return Err("its id is now used by another document: delete that document first".into());
             }
-            let Meta { sharing, shared_folders, .. } = revocations.restrict(meta.clone());
-            let now = match has_owner || is_same && sharing == Sharing::open() {
-                true => now,
-                false => service.set_access(&now, Meta { sharing, shared_folders, ..now.clone() }).await?,
+            let archived = revocations.restrict(meta.clone());
+            // The folder determines who has access, so a document with an owner stays where it is.
+            let now = if has_owner || is_same && archived.sharing.is_ownerless_default() {
+                now
+            } else {
+                let restored = service.refile(with_access_of(&archived, now.clone())).await?;
+                service.set_access(&now, restored, &self.claims).await?
             };
             self.replicas
-                .call(id, ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?)
+                .call(
+                    &AuthorizedDocument::for_cluster_client(id.clone()),
+                    ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?,
+                )
                 .await?;
-            // The folder determines who has access, so a document stays in its shared folder.
-            let stays = !now.shared_folders.is_empty() && now.shared_folders != meta.shared_folders;
-            let folder = if stays { &now.folder } else { &meta.folder };
-            if (&now.title, &now.folder) != (&meta.title, folder) {
-                let renamed = service.catalog.rename(now.clone(), meta.title.clone()).await?;
-                let moved = Meta { folder: folder.clone(), ..renamed.clone() };
-                service.catalog.set_access(&renamed, moved, revocations).await?;
+            if now.title != meta.title {
+                service.catalog.rename(service.auth.folders.locate(now).await?, meta.title.clone()).await?;
             }
         } else {
             let in_trash = match &service.history {
                 Some(history) => history.list_trash(Some(id), |_| true).await?,
                 None => Vec::new(),
             };
-            let (sharing, shared_folders) = match in_trash.first().filter(|it| it.created == meta.created) {
-                Some(trashed) => (trashed.sharing.clone(), trashed.shared_folders.clone()),
+            let access = match in_trash.first().filter(|it| it.created == meta.created) {
+                Some(trashed) => restored_meta(trashed, 0)?,
                 None => {
                     if revocations.is_outdated(meta) {
                         println!(
                             "Access to {id} has changed since the backup. An administrator must share it again."
                         );
                     }
-                    let Meta { sharing, shared_folders, .. } = revocations.restrict(meta.clone());
-                    (sharing, shared_folders)
+                    revocations.restrict(meta.clone())
                 }
             };
             // Keeping a valid version ensures that revoking it also applies to later restores.
@@ -219,7 +243,8 @@ impl Restorer {
             // The indexes only count old entries, so they could miss a document that returns with its old
             // time.
             let modified = if was_deleted { now_ms() } else { meta.modified };
-            let meta = Meta { sharing, shared_folders, sharing_version, modified, ..meta.clone() };
+            let meta = with_access_of(&access, Meta { sharing_version, modified, ..meta.clone() });
+            let meta = service.refile(meta).await?;
             let content =
                 EncodedDocument { kind: meta.kind, weight: Size::from_entry(&update).weight, update };
             // The object store may contain edits made after the backup. Leaving a gap in the history excludes

@@ -12,6 +12,7 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::api::Stored;
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_files::Format;
+use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::fs::{self, File};
@@ -26,6 +27,7 @@ use zip::write::{PreparedZipFile, SimpleFileOptions};
 use super::chain::{self, CHAIN, Chain, UNKNOWN};
 use super::new_file::NewFile;
 use super::{ArchivedDocument, CONTENTS, Manifest, OBJECTS, Report, SECRET, SPARE, VERSION};
+use crate::auth::folders::StoredFolder;
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
@@ -134,8 +136,9 @@ pub(super) async fn write(
     }
     let team =
         archive.faults.record("the member list", service.auth.members.team().await).unwrap_or_default();
+    let folders = archive.faults.record("the folders", read_folders(service).await).unwrap_or_default();
     let documents = std::mem::take(&mut archive.documents);
-    let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
+    let contents = Manifest { version: VERSION, time, members: team.fields(), folders, documents };
     let saved = contents.documents.len();
     let unchanged = archive.chain.documents.len() - saved;
     archive.finish(&contents)?;
@@ -392,4 +395,9 @@ impl Archive<'_> {
         }
         Ok(self.zip.finish()?.into_inner().map_err(|error| error.into_error())?.sync_all()?)
     }
+}
+
+/// Returns the folders, including those of an earlier version that no service has migrated yet.
+async fn read_folders(service: &Service) -> Result<BTreeMap<String, StoredFolder>, ClientError> {
+    Ok(service.auth.folders.tree_with_legacy_folders().await?.to_records())
 }

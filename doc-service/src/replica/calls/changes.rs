@@ -22,7 +22,7 @@ use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
 use super::versions::{content, history};
 use super::{Problem, markdown_changes, sheet_changes};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::room::save::load::{self, EncodedDocument};
 use crate::service::Service;
 use crate::store::history::timeline::Timeline;
@@ -37,7 +37,7 @@ use crate::store::history::versions::{Marker, RevertedEdits};
 pub async fn diff_versions(
     service: &Service,
     claims: &Claims,
-    id: &DocumentId,
+    id: &AuthorizedDocument,
     revision: &str,
     base: Option<&str>,
 ) -> Result<Changes, Problem> {

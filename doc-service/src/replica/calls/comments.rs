@@ -16,13 +16,12 @@ use rustidocs_runtime::time::now_ms;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
-use shared::names::DocumentId;
 
 use super::call::{ApiTask, Body, CallOptions, Idempotency, ReadOp, WriteOp};
 use super::{ApiCall, Problem, commands};
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::members::Account;
-use crate::auth::{AccessRole, Action, Claims};
+use crate::auth::{AccessRole, Action, AuthorizedDocument, Claims};
 use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
@@ -36,7 +35,7 @@ pub struct CommentContext<'a> {
     /// The service's replicas.
     pub replicas: &'a Replicas,
     /// The document.
-    pub id: &'a DocumentId,
+    pub id: &'a AuthorizedDocument,
     /// The user.
     pub claims: &'a Claims,
     /// The user's role in the document.
@@ -106,7 +105,7 @@ impl CommentContext<'_> {
             threads.iter_mut().zip(places).for_each(|(thread, place)| thread.place = place);
         }
         self.withhold_deleted_quotes(&mut threads).await?;
-        let meta = service.info(self.id).await?;
+        let meta = service.auth.folders.locate(service.info(self.id).await?).await?;
         Ok(threads.into_iter().map(|thread| thread.for_viewer(user, meta.sharing.owner())).collect())
     }
 
@@ -118,8 +117,10 @@ impl CommentContext<'_> {
     pub async fn change(self, json: &Value) -> Result<ThreadUpdate, Problem> {
         let CommentCommand { id, name, key, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
-        let (meta, comments) =
-            (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
+        let (meta, comments) = (
+            service.auth.folders.locate(service.info(self.id).await?).await?,
+            Comments::for_document(&service.client, self.id),
+        );
         let digest = Sha1::digest(json!([self.claims.user_key(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
@@ -177,7 +178,8 @@ impl CommentContext<'_> {
         if !service.auth.supports_links() || by.mentions.is_empty() && !is_reply {
             return;
         }
-        let Ok(team) = service.auth.members.team().await else {
+        let (Ok(team), Ok(folders)) = (service.auth.members.team().await, service.auth.folders.tree().await)
+        else {
             return tracing::warn!("failed to notify members of a comment");
         };
         let (mut kinds, mut recipients) = (BTreeMap::new(), Vec::new());
@@ -192,13 +194,19 @@ impl CommentContext<'_> {
                 continue;
             };
             let claims = Claims::unrestricted().with_member(member);
-            if Action::ReadComments.is_allowed_for(role_for_listed_document(&claims, meta, &team.folders)) {
+            if Action::ReadComments.is_allowed_for(role_for_listed_document(&claims, meta, &folders)) {
                 recipients.push((member, kind, None));
             }
         }
         let (guest_name, text) = (by.author.name.as_deref(), action.text().unwrap_or_default());
-        let event =
-            Event { claims: self.claims, guest_name, document: Some(self.id), title: &meta.title, text };
+        let event = Event {
+            claims: self.claims,
+            guest_name,
+            document: Some(self.id),
+            folder: None,
+            title: &meta.title,
+            text,
+        };
         service.notify(event, recipients).await;
     }
 
@@ -265,11 +273,12 @@ impl CommentContext<'_> {
             return Ok(Vec::new());
         }
         let team = self.replicas.service().auth.members.team().await?;
+        let folders = self.replicas.service().auth.folders.tree().await?;
         let members =
             team.accounts.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
         let claims = members.map(|member| Claims::unrestricted().with_member(member));
         let (readers, others): (Vec<_>, Vec<_>) = claims.partition(|it| {
-            Action::ReadComments.is_allowed_for(role_for_listed_document(it, meta, &team.folders))
+            Action::ReadComments.is_allowed_for(role_for_listed_document(it, meta, &folders))
         });
         // Match all names, so `@Ana Souza` does not notify Ana when Ana Souza has no access.
         let everybody: Vec<Author> = readers.iter().chain(&others).map(Claims::author).collect();

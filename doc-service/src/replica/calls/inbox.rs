@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use super::messages::{self, ClientMessage, ClientRequest, Query};
 use super::queue::Work;
 use super::{ApiCall, CallResponse, Problem};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::replica::Replicas;
 use crate::room::writes::{Answer, Guard, Origin, WriteTurn, answer_commands};
 
@@ -129,7 +129,8 @@ impl Replicas {
         is_published: bool,
     ) -> Result<(), Problem> {
         self.catch_up_with_writes(id).await?;
-        let answer = sender.answer_with(self.query(id, query).await);
+        let answer =
+            sender.answer_with(self.query(&AuthorizedDocument::for_cluster_client(id.clone()), query).await);
 
         // A client that polls for the content must not fill the stream of results with copies of it.
         let mut commands = if is_published { vec![publish(&answer)] } else { answer_commands(id, &[answer]) };

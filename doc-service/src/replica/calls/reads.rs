@@ -14,7 +14,6 @@ use rustidocs_sheet::{InputContext, Sheet, Workbook};
 use serde_json::{Value, json};
 use shared::error_code::ErrorCode;
 use shared::limits::{API_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
-use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
@@ -24,7 +23,7 @@ use super::schemas::RangeValues;
 use super::scratch::no_cells_error;
 use super::workbook::{range_error, resolve_range};
 use super::{CallResponse, Problem, anchors, bases, excerpts, records};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::replica::content::ReplicaContent;
 use crate::replica::registry::{Registry, ReplicaHandle};
 use crate::room::save::load::EncodedDocument;
@@ -66,7 +65,7 @@ pub fn choose_format(
 pub async fn download(
     registry: &Registry,
     claims: &Claims,
-    id: &DocumentId,
+    id: &AuthorizedDocument,
     format: Format,
     sheet: Option<String>,
 ) -> Result<CallResponse, Problem> {
@@ -78,7 +77,7 @@ pub async fn download(
 async fn export_current(
     registry: &Registry,
     claims: &Claims,
-    id: &DocumentId,
+    id: &AuthorizedDocument,
     format: Format,
     sheet: Option<String>,
 ) -> Result<CallResponse, Problem> {

@@ -10,7 +10,7 @@ use shared::names::DocumentId;
 
 use super::Problem;
 use super::revision::{Revision, find_content};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::room::request::NOTHING;
 use crate::room::save::initial_content::{InitialContent, publish};
 use crate::room::save::load::{self, EncodedDocument};
@@ -69,7 +69,7 @@ pub async fn content(
 pub async fn state(
     service: &Service,
     claims: &Claims,
-    id: &DocumentId,
+    id: &AuthorizedDocument,
     revision: &str,
 ) -> Result<(LogId, DocumentOptions, EncodedDocument), Problem> {
     let (history, meta, _turn) =
@@ -126,6 +126,7 @@ pub async fn undelete(
         (content.position, load::encode(&service.memory, meta.options(), content).await?);
     drop(turn);
     let _space = service.reserve_storage(&meta, 2 * document.update.len()).await?;
+    let meta = service.refile(meta).await?;
     match create(service, &meta, document, position).await {
         Err(CatalogError::Exists(id)) => {
             let message = format!("another document now uses the id {id}: delete that document first");

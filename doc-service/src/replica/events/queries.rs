@@ -6,6 +6,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
+use crate::auth::AuthorizedDocument;
 use crate::replica::Replicas;
 use crate::replica::calls::Problem;
 use crate::replica::calls::messages::Query;
@@ -21,7 +22,7 @@ impl Replicas {
     /// # Errors
     ///
     /// Fails if the document does not exist, or cannot be loaded right now.
-    pub async fn query(&self, id: &DocumentId, query: Query) -> Result<Value, Problem> {
+    pub async fn query(&self, id: &AuthorizedDocument, query: Query) -> Result<Value, Problem> {
         match query {
             Query::Content => {
                 let (_, events) = self.events_after(id, None).await?;
@@ -51,7 +52,11 @@ impl Replicas {
     }
 
     /// Returns the events with which a new subscription starts, and the revision that they lead to.
-    async fn events_after(&self, id: &DocumentId, base: Option<u64>) -> Result<(Value, Vec<Value>), Problem> {
+    async fn events_after(
+        &self,
+        id: &AuthorizedDocument,
+        base: Option<u64>,
+    ) -> Result<(Value, Vec<Value>), Problem> {
         self.registry.open(id).await?.flush_events(Vec::new()).await?;
         let follower = self.registry.subscribe(id, base).await?;
         let events = if follower.start.is_resumed {

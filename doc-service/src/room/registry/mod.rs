@@ -22,6 +22,7 @@ use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot};
 use tracing::Instrument;
 
+use crate::auth::AuthorizedDocument;
 use crate::auth::quota::QuotaPermit;
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::save::load::EncodedDocument;
@@ -110,7 +111,7 @@ impl RoomRegistry {
     /// Returns [`CloseReason::Full`] if the room has too many clients, or any error from [`Self::keep_open`].
     pub async fn join(
         self: &Arc<Self>,
-        id: &DocumentId,
+        id: &AuthorizedDocument,
         outbox: Outbox,
         wants_saved: bool,
     ) -> Result<Membership, CloseReason> {

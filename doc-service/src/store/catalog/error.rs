@@ -4,6 +4,7 @@ use rustidocs_runtime::client::ClientError;
 use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
 
+use crate::auth::folders::FolderError;
 use crate::runtime::outbox::cluster_error_code;
 
 /// Reasons why an operation on a document failed.
@@ -21,12 +22,10 @@ pub enum CatalogError {
     /// The request is invalid. Contains the reason.
     #[error("{0}")]
     Invalid(String),
-    /// The caller lacks a permission. Contains the reason.
+    /// The caller lacks a permission, or the request conflicts with other documents or folders. Contains the
+    /// reason.
     #[error("{1}")]
-    Forbidden(ErrorCode, String),
-    /// The request conflicts with other documents or folders. Contains the reason.
-    #[error("{1}")]
-    Conflict(ErrorCode, String),
+    Rejected(ErrorCode, String),
     /// The folder or the permissions have changed since they were read.
     #[error("someone else has just moved this document or changed who has access: try again")]
     AccessChanged,
@@ -61,7 +60,7 @@ impl CatalogError {
             CatalogError::Unknown(_) => ErrorCode::NoDocument,
             CatalogError::Exists(_) => ErrorCode::Exists,
             CatalogError::Invalid(_) => ErrorCode::Invalid,
-            CatalogError::Forbidden(code, _) | CatalogError::Conflict(code, _) => code.clone(),
+            CatalogError::Rejected(code, _) => code.clone(),
             CatalogError::AccessChanged => ErrorCode::Conflict,
             CatalogError::OverBudget(..) => ErrorCode::OverBudget,
             CatalogError::Damaged(_) => ErrorCode::Corrupt,
@@ -81,5 +80,14 @@ impl CatalogError {
     /// Creates an error for corrupt data.
     pub fn corrupt(why: impl ToString) -> CatalogError {
         CatalogError::Damaged(why.to_string())
+    }
+}
+
+impl From<FolderError> for CatalogError {
+    fn from(error: FolderError) -> CatalogError {
+        match error {
+            FolderError::Rejected(code, message) => CatalogError::Rejected(code, message),
+            FolderError::Cluster(error) => CatalogError::Cluster(error),
+        }
     }
 }

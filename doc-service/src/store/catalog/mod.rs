@@ -55,6 +55,16 @@ pub struct Catalog {
     documents: rustidocs_catalog::Catalog,
     client: Client,
     author: Option<Author>,
+    ownerless: Arc<OwnerlessPolicy>,
+}
+
+/// The access to the documents that no member creates, such as those that are written over Redis.
+#[derive(Debug, Default)]
+pub struct OwnerlessPolicy {
+    /// True if the service can have members, who get no access by default.
+    pub has_members: bool,
+    /// The id of the folder in which these documents are created. Empty if none.
+    pub folder_id: String,
 }
 
 /// Request to create a document.
@@ -70,7 +80,10 @@ pub struct NewDocument {
     pub title: Option<String>,
     /// The workspace that the document belongs to. Omit it to use the default workspace.
     pub workspace: Option<String>,
-    /// The folder, such as `Projects/2026`.
+    /// The id of the folder to create the document in. Everyone with access to it gets access.
+    pub folder_id: Option<String>,
+    /// Instead, the path of one of the caller's own folders, such as `Projects/2026`. It is created if
+    /// necessary.
     pub folder: Option<String>,
     /// Retain deleted content in a text document, for `Y.snapshot`. Cannot be changed later.
     #[serde(default)]
@@ -89,7 +102,29 @@ impl Catalog {
     /// Creates the catalog for this client's cluster.
     pub fn new(client: Client) -> Catalog {
         let webhooks = Arc::new(Webhooks::new(client.clone()));
-        Catalog { webhooks, documents: rustidocs_catalog::Catalog::new(client.clone()), client, author: None }
+        let documents = rustidocs_catalog::Catalog::new(client.clone());
+        Catalog { webhooks, documents, client, author: None, ownerless: Arc::default() }
+    }
+
+    /// Returns a catalog with this policy for documents without an owner.
+    pub fn with_ownerless_policy(self, policy: OwnerlessPolicy) -> Catalog {
+        Catalog { ownerless: Arc::new(policy), ..self }
+    }
+
+    /// Returns the grants of what no member creates at the top level of a workspace.
+    pub fn ownerless_sharing(&self, workspace: &str) -> Sharing {
+        if self.ownerless.has_members && workspace == DEFAULT_WORKSPACE {
+            Sharing::for_applications()
+        } else {
+            Sharing::open()
+        }
+    }
+
+    /// Returns a new document with the access and the folder of those that no member creates.
+    pub fn without_owner(&self, meta: Meta) -> Meta {
+        let is_filed = meta.workspace == DEFAULT_WORKSPACE && scope::root_document(&meta.id) == meta.id;
+        let folder_id = if is_filed { self.ownerless.folder_id.clone() } else { String::new() };
+        Meta { sharing: self.ownerless_sharing(&meta.workspace), folder_id, ..meta }
     }
 
     /// Returns a catalog whose webhook events name this user as their author.
@@ -102,7 +137,7 @@ impl Catalog {
         &self.client
     }
 
-    /// Validates a request and returns the new document's metadata.
+    /// Validates a request and returns the new document's metadata, which grants no access yet.
     ///
     /// # Errors
     ///
@@ -119,7 +154,12 @@ impl Catalog {
         let title = validate_title(new.title.unwrap_or_else(|| id.to_string()))?;
         let workspace = validate_workspace(new.workspace)?;
         let folder = normalize_folder(&new.folder.unwrap_or_default())?;
-        Ok(Meta { kind, title, workspace, folder, keep_deleted, ..Meta::default_for(&id, now_ms()) })
+        let folder_id = new.folder_id.unwrap_or_default();
+        if !folder.is_empty() && !folder_id.is_empty() {
+            return Err(CatalogError::rejected("folder and folder_id cannot be combined"));
+        }
+        let defaults = Meta { sharing: Sharing::default(), ..Meta::default_for(&id, now_ms()) };
+        Ok(Meta { kind, title, workspace, folder_id, folder, keep_deleted, ..defaults })
     }
 
     /// Creates a document, using the given commands to write its content. Removes any tombstone for the id.
@@ -136,9 +176,9 @@ impl Catalog {
         Ok(())
     }
 
-    /// Returns the metadata for a document that is created by its first edit. Such a document is normally
-    /// shared with the workspace. If there is any sign that the id has been used before, only administrators
-    /// have access, because a client could be uploading a private document whose metadata was lost.
+    /// Returns the metadata for a document that is created by its first edit. It normally follows the
+    /// [`OwnerlessPolicy`]. If there is any sign that the id has been used before, only administrators have
+    /// access, because a client could be uploading a private document whose metadata was lost.
     ///
     /// # Errors
     ///
@@ -160,8 +200,8 @@ impl Catalog {
         {
             return Ok(meta);
         }
-        let sharing = if is_restricted { Sharing::default() } else { Sharing::open() };
-        Ok(Meta { sharing, ..Meta::default_for(id, now_ms()) })
+        let meta = Meta { sharing: Sharing::default(), ..Meta::default_for(id, now_ms()) };
+        Ok(if is_restricted { meta } else { self.without_owner(meta) })
     }
 
     /// Creates metadata for an implicitly created text document, unless the metadata already exists.
@@ -243,8 +283,8 @@ impl Catalog {
                     result = Err(CatalogError::AccessChanged);
                     return None;
                 }
-                let is_moved = stored.folder != new.folder;
-                let former_paths = if is_moved { stored.paths_after_move() } else { stored.former_paths };
+                let is_moved = stored.folder_id != new.folder_id;
+                let former_paths = if is_moved { new.former_paths.clone() } else { stored.former_paths };
                 let set = Command::new("HSET").key(&key).arg("former_paths").arg(&former_paths);
                 result = Ok(Meta { former_paths, ..new.clone() });
                 let fields = access_fields(&new).into_iter();
@@ -362,9 +402,10 @@ pub async fn delete_subdocuments(
 }
 
 /// Returns the stored fields that determine who has access, and who pays.
-fn access_fields(meta: &Meta) -> [(&'static str, String); 6] {
+fn access_fields(meta: &Meta) -> [(&'static str, String); 7] {
     [
-        ("folder", meta.folder.clone()),
+        ("folder_id", meta.folder_id.clone()),
+        ("folder", meta.legacy_folder().to_owned()),
         ("sharing", meta.sharing.to_json()),
         ("sharing_version", meta.sharing_version.to_string()),
         ("charged_to", meta.charged_to.clone()),

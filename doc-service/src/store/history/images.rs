@@ -34,7 +34,7 @@ impl HistoryStore {
         let names = self.list_images(meta).await?;
         if names.len() >= PICTURES_MAX && !names.contains(&key(name)) {
             let message = format!("a document can have at most {PICTURES_MAX} files");
-            return Err(CatalogError::Conflict(ErrorCode::TooManyFiles { limit: PICTURES_MAX }, message));
+            return Err(CatalogError::Rejected(ErrorCode::TooManyFiles { limit: PICTURES_MAX }, message));
         }
         self.store.put(&object_name(meta, &key(name)), bytes).await?;
         self.count_images(meta).await

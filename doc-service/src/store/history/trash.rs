@@ -37,6 +37,7 @@ pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, Cat
         kind: trashed.kind,
         title: trashed.title,
         workspace: trashed.workspace,
+        folder_id: trashed.folder_id,
         folder: trashed.folder,
         former_paths: trashed.former_paths,
         line_endings: trashed.line_endings,
@@ -74,9 +75,9 @@ impl HistoryStore {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
         let Meta { id, kind, title, workspace, folder, charged_to, created, keep_deleted, .. } = meta.clone();
-        let (sharing, shared_folders) = match meta.quarantined {
+        let (sharing, folder_id, shared_folders) = match meta.quarantined {
             true => Default::default(),
-            false => (meta.sharing.clone(), meta.shared_folders.clone()),
+            false => (meta.sharing.clone(), meta.folder_id.clone(), meta.shared_folders.clone()),
         };
         let (id, version) = (id.to_string(), timeline.end.to_string());
         // If the wall clock is behind, the entry would expire as soon as the clock is corrected.
@@ -86,6 +87,7 @@ impl HistoryStore {
             kind,
             title,
             workspace,
+            folder_id,
             folder,
             former_paths: meta.former_paths.clone(),
             line_endings: meta.line_endings.clone(),

@@ -142,10 +142,11 @@ impl DocumentFinder {
         };
         let has_query = !normalize(wanted.search.trim()).is_empty();
         let is_unfiltered = wanted.view == DocumentListView::All
-            && wanted.folder.is_none()
+            && wanted.folders.is_none()
             && wanted.tags.is_none()
             && !has_query
-            && claims.scope == TokenScope::Everything;
+            && claims.scope == TokenScope::Everything
+            && claims.has_unconditional_access();
 
         let found = match marked {
             None if is_unfiltered => {
@@ -186,8 +187,7 @@ impl DocumentFinder {
         let ids: Vec<DocumentId> =
             candidates.iter().filter_map(|candidate| candidate.id.parse().ok()).collect();
         let metas = Catalog::new(self.client.clone()).find_existing(&ids).await?;
-        let folder_ids = metas.iter().flat_map(|meta| &meta.shared_folders).collect();
-        let folders = self.folders(claims, folder_ids).await?;
+        let folders = self.auth.folders.tree_for(&metas).await?;
 
         let mut listed = Vec::new();
         let mut candidates = candidates.iter();
@@ -197,7 +197,10 @@ impl DocumentFinder {
             let meta = self.auth.revocations.restrict(meta);
             if let Some((candidate, role)) = candidate.zip(wanted.role_if_listed(claims, &meta, &folders)) {
                 let starred = stars.contains(&meta.id);
-                listed.push((candidate.clone(), DocumentSummary { meta, role, starred, excerpt: None }));
+                listed.push((
+                    candidate.clone(),
+                    DocumentSummary { meta: folders.locate(meta), role, starred, excerpt: None },
+                ));
             }
         }
         Ok(listed)

@@ -26,6 +26,7 @@ use tokio::sync::Mutex;
 use super::full_text::{search_error, text};
 use super::links::linked_paths;
 use super::tags::{self, Tag};
+use crate::auth::folders::{FolderStore, FolderTree};
 use crate::auth::scope::root_document;
 use crate::store::catalog::{CatalogError, Meta};
 use crate::store::history::usage::history_bytes;
@@ -70,6 +71,9 @@ pub(super) struct Mirror {
 
 struct State {
     client: Client,
+    folders: Arc<FolderStore>,
+    /// The folders that the entries were last checked against. `None` while no entry is in a folder.
+    known_folders: Option<Arc<FolderTree>>,
     /// The key of the document list.
     key: String,
     /// The key of the list of metadata changes.
@@ -91,10 +95,18 @@ struct State {
 }
 
 impl Mirror {
-    pub(super) fn new(client: Client, workspace: &str, directory: Option<PathBuf>, has_text: bool) -> Mirror {
+    pub(super) fn new(
+        client: Client,
+        folders: Arc<FolderStore>,
+        workspace: &str,
+        directory: Option<PathBuf>,
+        has_text: bool,
+    ) -> Mirror {
         let (key, audit) = (workspace_key(workspace), (Instant::now() + AUDIT_INTERVAL, rng::random_u64()));
         let state = State {
             client,
+            folders,
+            known_folders: None,
             key,
             changes_key: metadata_changes_key(workspace),
             known_changes: BTreeMap::new(),
@@ -167,6 +179,7 @@ impl State {
             self.open().await?;
         }
         self.verify_checkpoint(now).await?;
+        self.follow_folders().await?;
         let since = self.checkpoint_ms.min(now).saturating_sub(OVERLAP_MS);
         let recent = self.compare(since..END_MS, true).await? + self.read_metadata_changes(since).await?;
         if self.compare(0..since, false).await? > 0 {
@@ -190,6 +203,30 @@ impl State {
             self.set_checkpoint(now).await?;
         }
         Ok(())
+    }
+
+    /// Indexes the documents in the folders that have moved.
+    async fn follow_folders(&mut self) -> Result<(), CatalogError> {
+        let Some(known) = self.known_folders.clone() else { return Ok(()) };
+        let tree = self.folders.tree().await?;
+        if Arc::ptr_eq(&known, &tree) {
+            return Ok(());
+        }
+        let current = tree.clone();
+        let find_moved = move |index: &mut SearchIndex| {
+            let mut obsolete = Vec::new();
+            for value in index.tags(tags::WITHIN)? {
+                let tag = [tags::WITHIN, &value].concat();
+                if value.split_once(' ').is_some_and(|(id, _)| Tag::Within(&current, id).name() != tag) {
+                    obsolete.push(tag);
+                }
+            }
+            if obsolete.is_empty() { Ok(obsolete) } else { index.find(&[obsolete], "", usize::MAX) }
+        };
+        let moved = self.offload(find_moved).await?;
+        self.known_folders = Some(tree);
+        // If this fails, the next update must look again.
+        self.refresh(moved, &BTreeMap::new()).await.inspect_err(|_| self.known_folders = Some(known))
     }
 
     /// Indexes the documents whose metadata has changed since this time. Returns how many there are.
@@ -224,6 +261,8 @@ impl State {
         self.is_failing.fetch_or(self.retry_disk_at.is_some(), Ordering::Relaxed);
         let stored = self.index()?.checkpoint.split_once(' ').and_then(|(_, time)| time.parse().ok());
         self.checkpoint_ms = stored.unwrap_or(0);
+        let has_folders = !self.offload(|index| index.tags(tags::WITHIN)).await?.is_empty();
+        self.known_folders = has_folders.then(Arc::default);
         Ok(())
     }
 
@@ -307,6 +346,9 @@ impl State {
             for (id, entry) in batch.into_iter().zip(entries) {
                 let old = self.index()?.attributes(&id).map_err(search_error)?;
                 let new = entry.as_ref().map(|it| it.attributes);
+                if entry.iter().flat_map(|it| &it.tags).any(|tag| tag.starts_with(tags::WITHIN)) {
+                    self.known_folders.get_or_insert_default();
+                }
                 roots.extend(
                     (!self.has_text && old.map(payer) != new.map(payer)).then(|| Tag::Root(&id).name()),
                 );
@@ -347,8 +389,15 @@ impl State {
         };
         let root = self.find(Some(root_document(&meta.id)).filter(|root| *root != meta.id)).await?;
         let payer = root.as_ref().unwrap_or(&meta).budget_holder().unwrap_or_default();
-        let version =
-            hash(&serde_json::to_vec(&meta).unwrap_or_default()) << 1 | u64::from(meta.modified < time);
+        let tree = match &self.known_folders {
+            Some(known) if known.get(&meta.folder_id).is_some() => known.clone(),
+            _ => self.folders.tree_for(std::slice::from_ref(&meta)).await?,
+        };
+        let mut tags = tags::for_folders(&meta, &tree);
+        let mut identity = serde_json::to_vec(&meta).unwrap_or_default();
+        identity.extend(tags.iter().flat_map(|tag| tag.bytes()));
+        let version = hash(&identity) << 1 | u64::from(meta.modified < time);
+        tags.extend(tags::for_document(&meta, payer, &tree));
         let mut bytes = meta.stored_bytes.saturating_add(DOCUMENT_OVERHEAD_BYTES);
         // Budgets are summed from the list index only.
         if !self.has_text && !payer.is_empty() {
@@ -357,7 +406,7 @@ impl State {
         let attributes =
             Attributes { time, created: meta.created, version, payer: hash(payer.as_bytes()), bytes };
         let title = if self.has_text { normalize(&meta.title) } else { String::new() };
-        Ok(Some(Entry { attributes, tags: tags::for_document(&meta, payer), title, text: String::new() }))
+        Ok(Some(Entry { attributes, tags, title, text: String::new() }))
     }
 
     async fn add_text(&self, id: &str, entry: Option<&mut Entry>) -> Result<(), CatalogError> {

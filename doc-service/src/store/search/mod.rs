@@ -16,7 +16,7 @@ pub mod marks;
 mod mirror;
 mod tags;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -24,8 +24,9 @@ use std::sync::Arc;
 use mirror::Mirror;
 pub use mirror::parse_time;
 use rustidocs_catalog::Catalog;
+use rustidocs_document::catalog::DocumentListView;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::catalog::{DocumentListView, is_in_folder};
+use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
@@ -37,7 +38,7 @@ use tokio::sync::Notify;
 
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
-use crate::auth::folders::Folders;
+use crate::auth::folders::{FolderTree, Place};
 use crate::auth::scope::Pattern;
 use crate::auth::{AccessRole, Action, Auth, Claims};
 use crate::store::catalog::{CatalogError, Meta};
@@ -69,8 +70,8 @@ pub struct SearchCriteria {
     pub workspace: String,
     /// Search terms for the title or content.
     pub search: String,
-    /// A folder, including its subfolders.
-    pub folder: Option<String>,
+    /// The ids of folders, one of which must contain a document, directly or in a subfolder.
+    pub folders: Option<Vec<String>>,
     /// Tags of which a document must have at least one.
     pub tags: Option<Vec<String>>,
     /// Which subset of the user's documents to list.
@@ -172,6 +173,17 @@ impl DocumentFinder {
         Ok(metas.into_iter().map(|meta| self.auth.revocations.restrict(meta)).collect())
     }
 
+    /// Returns true if a folder or one of its subfolders contains a document.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a cluster request fails.
+    pub async fn has_documents(&self, tree: &FolderTree, id: &str) -> Result<bool, CatalogError> {
+        let filter = [vec![Tag::Within(tree, id).name()]];
+        let workspace = self.workspace(&tree.workspace(&Place::Folder(id.to_owned())));
+        Ok(!workspace.list.with_current(move |index| index.find(&filter, "", 1)).await?.is_empty())
+    }
+
     /// Returns the size of each member's documents and their histories, in bytes. The trash is not included.
     ///
     /// # Errors
@@ -183,12 +195,6 @@ impl DocumentFinder {
         self.workspace(DEFAULT_WORKSPACE).list.with_current(sum).await
     }
 
-    /// Reads the shared folders that can give the caller access to these documents.
-    async fn folders(&self, claims: &Claims, mut ids: BTreeSet<&String>) -> Result<Folders, CatalogError> {
-        ids.retain(|_| claims.scope != TokenScope::Everything || claims.member().is_some());
-        Ok(self.auth.members.folders(ids).await?)
-    }
-
     async fn search_index(
         &self,
         claims: &Claims,
@@ -197,13 +203,18 @@ impl DocumentFinder {
         start: Recency,
         limit: usize,
     ) -> Result<Vec<(Recency, String)>, CatalogError> {
+        if wanted.folders.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(Vec::new());
+        }
         let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
         let needs_links = wanted.tags.iter().flatten().any(|it| it.starts_with(tags::LINKS_TO));
         let mut mirror = if query.is_empty() && !needs_links { &workspace.list } else { &workspace.text };
-        let (member, only_shared) = (claims.member(), wanted.view == DocumentListView::Shared);
-        filter.extend(wanted.folder.iter().map(|path| vec![Tag::Folder(path).name()]));
+        let only_shared = wanted.view == DocumentListView::Shared;
+        if let Some(ids) = &wanted.folders {
+            let tree = self.auth.folders.tree().await?;
+            filter.push(ids.iter().map(|id| Tag::Within(&tree, id).name()).collect());
+        }
         filter.extend(wanted.tags.clone());
-        filter.extend((wanted.view == DocumentListView::Templates).then(|| vec![Tag::Template.name()]));
         if let TokenScope::Documents(patterns) = &claims.scope {
             let tags = patterns.iter().map(|pattern| match pattern {
                 Pattern::Below(prefix) => Tag::Below(prefix.as_str()).name(),
@@ -213,19 +224,8 @@ impl DocumentFinder {
                 }
             });
             filter.push(tags.collect());
-        } else if only_shared || claims.scope != TokenScope::Everything && claims.role != AccessRole::Admin {
-            let ids = mirror.with_current(|index| index.tags(tags::SHARED_FOLDER)).await?;
-            let mut folders = self.folders(claims, ids.iter().collect()).await?.0;
-            let mut access = Vec::from_iter(member.map(Tag::SharedWith));
-            access.extend(claims.groups.iter().map(|id| Tag::SharedWith(id)));
-            if only_shared {
-                folders.retain(|_, it| claims.named_role(&it.sharing).is_some());
-            } else {
-                folders.retain(|_, it| claims.granted_role(&it.sharing).is_some());
-                access.extend(member.map(Tag::Owner).into_iter().chain([Tag::Everyone]));
-            }
-            access.extend(folders.keys().map(|id| Tag::SharedFolder(id)));
-            filter.push(access.into_iter().map(Tag::name).collect());
+        } else if only_shared || !claims.has_unconditional_access() {
+            filter.push(access_tags(claims, &*self.auth.folders.tree().await?, only_shared));
         }
         let has_words = !query.is_empty();
         let find = move |index: &mut SearchIndex| index.find_from(&filter, &query, start, limit);
@@ -243,7 +243,8 @@ impl DocumentFinder {
         let (workspace, used_at) = workspaces.entry(name.to_owned()).or_insert_with(|| {
             let directory = self.directory.as_ref().filter(|_| name == DEFAULT_WORKSPACE);
             let mirror = |index: &str, has_text| {
-                Mirror::new(self.client.clone(), name, directory.map(|it| it.join(index)), has_text)
+                let directory = directory.map(|it| it.join(index));
+                Mirror::new(self.client.clone(), self.auth.folders.clone(), name, directory, has_text)
             };
             let workspace = Workspace { list: mirror(LIST_INDEX, false), text: mirror(TEXT_INDEX, true) };
             (Arc::new(workspace), Instant::now())
@@ -253,20 +254,41 @@ impl DocumentFinder {
     }
 }
 
+/// Returns tags of which every document that the caller can read has at least one. With `only_shared`, they
+/// only cover what was shared with the caller by name or through a group.
+fn access_tags(claims: &Claims, tree: &FolderTree, only_shared: bool) -> Vec<String> {
+    let mut tags = vec![Tag::SharedWith(claims.member().unwrap_or(APPLICATIONS))];
+    tags.extend(claims.groups.iter().map(|id| Tag::SharedWith(id)));
+    let folders = if only_shared { tree.shared_with(claims) } else { tree.granting_access(claims) };
+    tags.extend(folders.into_iter().map(|id| Tag::Within(tree, id)));
+    if !only_shared {
+        tags.push(Tag::Everyone);
+        tags.extend(claims.member().map(Tag::Owner));
+        if claims.is_global_admin() {
+            tags.extend([Tag::Owner(""), Tag::Quarantined]);
+        }
+    }
+    tags.into_iter().map(Tag::name).collect()
+}
+
 fn parse_ids(ids: &[String]) -> Vec<DocumentId> {
     ids.iter().filter_map(|id| id.parse().ok()).collect()
 }
 
 impl SearchCriteria {
     /// Returns the caller's role for a document that belongs in the results.
-    fn role_if_listed(&self, claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
+    fn role_if_listed(&self, claims: &Claims, meta: &Meta, folders: &FolderTree) -> Option<AccessRole> {
         let is_shared_with = |me: &str| {
-            let inherited = meta.shared_folders.iter().filter_map(|id| Some(&folders.0.get(id)?.sharing));
-            meta.sharing.owner != me
-                && inherited.chain([&meta.sharing]).any(|it| claims.named_role(it).is_some())
+            let inherited = folders.inherited_by(meta);
+            let grants = inherited.folders.iter().map(|(_, folder)| &folder.grants);
+            inherited.root.member() != Some(me)
+                && grants.chain([&meta.sharing]).any(|it| claims.named_role(it).is_some())
+        };
+        let is_within = |ids: &Vec<String>| {
+            folders.lineage(&meta.folder_id).any(|(id, _)| ids.iter().any(|wanted| wanted == id))
         };
         let matches = (meta.workspace == self.workspace || meta.damaged)
-            && self.folder.as_ref().is_none_or(|folder| is_in_folder(&meta.folder, folder))
+            && self.folders.as_ref().is_none_or(is_within)
             && (self.view != DocumentListView::Shared || claims.member().is_some_and(is_shared_with));
         let action =
             if self.view == DocumentListView::Comments { Action::ReadComments } else { Action::Read };

@@ -1,10 +1,11 @@
 //! The tags by which an index selects documents. They only find candidates, and never grant access.
 
+use crate::auth::folders::{FolderTree, Place};
 use crate::auth::scope::root_document;
 use crate::store::catalog::Meta;
 
-/// Prefixes of [`Tag::SharedFolder`] and [`Tag::LinksTo`].
-pub(super) const SHARED_FOLDER: &str = "inherits:";
+/// Prefixes of [`Tag::Within`] and [`Tag::LinksTo`].
+pub(super) const WITHIN: &str = "within:";
 pub(super) const LINKS_TO: &str = "links:";
 
 /// A property of a document.
@@ -12,14 +13,13 @@ pub(super) const LINKS_TO: &str = "links:";
 pub enum Tag<'a> {
     /// Everyone in the workspace has access.
     Everyone,
-    /// This member owns it.
+    /// This member owns it. The id is empty if the team does.
     Owner(&'a str),
     /// It is shared with this member.
     SharedWith(&'a str),
-    /// It inherits from the shared folder with this id.
-    SharedFolder(&'a str),
-    /// It is in this folder or in a subfolder.
-    Folder(&'a str),
+    /// It is in the folder with this id or in a subfolder. The tag also names the folder's parent, so that
+    /// an index can tell which of its entries a move has made obsolete.
+    Within(&'a FolderTree, &'a str),
     /// It counts toward this member's budget.
     Payer(&'a str),
     /// It is a subdocument.
@@ -34,8 +34,8 @@ pub enum Tag<'a> {
     Named(&'a str),
     /// It has a link whose path ends in this key. Only the text index has this tag.
     LinksTo(&'a str),
-    /// It is in a folder of templates.
-    Template,
+    /// It is quarantined.
+    Quarantined,
     /// It could not be read when it was indexed.
     Damaged,
 }
@@ -46,8 +46,14 @@ impl Tag<'_> {
             Tag::Everyone => ("everyone", ""),
             Tag::Owner(id) => ("owner:", id),
             Tag::SharedWith(id) => ("shared:", id),
-            Tag::SharedFolder(id) => (SHARED_FOLDER, id),
-            Tag::Folder(path) => ("folder:", path),
+            Tag::Within(tree, id) => {
+                let parent = match tree.get(id).map(|folder| &folder.parent) {
+                    Some(Place::Folder(id) | Place::Private(id)) => id,
+                    Some(Place::Team(_)) => "team",
+                    None => "",
+                };
+                return format!("{WITHIN}{id} {parent}");
+            }
             Tag::Payer(id) => ("payer:", id),
             Tag::Subdocument => ("subdocument", ""),
             Tag::Root(id) => ("root:", id),
@@ -55,25 +61,29 @@ impl Tag<'_> {
             Tag::Below(prefix) => ("below:", prefix),
             Tag::Named(key) => ("named:", key),
             Tag::LinksTo(key) => (LINKS_TO, key),
-            Tag::Template => ("template", ""),
+            Tag::Quarantined => ("quarantined", ""),
             Tag::Damaged => ("damaged", ""),
         };
         [prefix, value].concat()
     }
 }
 
-/// Returns a document's tags.
-pub(super) fn for_document(meta: &Meta, payer: &str) -> Vec<String> {
+/// Returns the tags for a document's folder and its parents.
+pub(super) fn for_folders(meta: &Meta, tree: &FolderTree) -> Vec<String> {
+    let parents = tree.lineage(&meta.folder_id).skip(1).map(|(id, _)| id);
+    let own = Some(meta.folder_id.as_str()).filter(|id| !id.is_empty());
+    own.into_iter().chain(parents).map(|id| Tag::Within(tree, id).name()).collect()
+}
+
+/// Returns a document's other tags.
+pub(super) fn for_document(meta: &Meta, payer: &str, tree: &FolderTree) -> Vec<String> {
     let root = root_document(&meta.id);
-    let mut tags = vec![Tag::Owner(&meta.sharing.owner), Tag::Payer(payer), Tag::Folder(&meta.folder)];
-    tags.extend(meta.folder.match_indices('/').map(|(at, _)| Tag::Folder(&meta.folder[..at])));
+    let owner = tree.root(&Place::containing(meta));
+    let mut tags = vec![Tag::Owner(owner.member().unwrap_or_default()), Tag::Payer(payer)];
     tags.extend(meta.id.as_str().match_indices('/').map(|(at, _)| Tag::Below(&meta.id.as_str()[..at])));
     tags.extend(meta.sharing.people.keys().map(|id| Tag::SharedWith(id)));
-    tags.extend(meta.shared_folders.iter().map(|id| Tag::SharedFolder(id)));
+    tags.extend(meta.quarantined.then_some(Tag::Quarantined));
     tags.extend(meta.damaged.then_some(Tag::Damaged));
-    tags.extend(
-        meta.folder.split('/').any(|it| it.eq_ignore_ascii_case("templates")).then_some(Tag::Template),
-    );
     if root == meta.id {
         tags.extend(meta.sharing.workspace.map(|_| Tag::Everyone));
     } else {

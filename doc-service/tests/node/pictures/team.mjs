@@ -28,12 +28,18 @@ export async function startTeam () {
 }
 
 async function createDocuments (admin, { ana, ben, mei }) {
+  const folders = {}
+  for (const name of ['People', 'Marketing']) {
+    folders[name] = (await ana.api('POST /folders', { name, parent_id: 'team' })).id
+    await ana.api(`PATCH /folders/${folders[name]}/sharing`, { workspace: 'write' })
+  }
   const create = async (owner, id, title, content, folder) => {
     const isText = typeof content === 'string'
-    await admin('POST /documents', { kind: isText ? 'text' : 'sheet', id, title, folder })
-    await owner.api(`POST /documents/${id}/commands`, { commands: isText ? [{ do: 'append', text: content }] : content })
+    await admin('POST /documents', { kind: isText ? 'text' : 'sheet', id, title })
     const people = Object.fromEntries([ana, ben, mei].filter(user => user !== owner).map(user => [user.id, 'write']))
     await admin(`PUT /documents/${id}/sharing`, { owner: owner.id, workspace: null, people })
+    await owner.api(`POST /documents/${id}/commands`, { commands: isText ? [{ do: 'append', text: content }] : content })
+    if (folder !== undefined) await owner.api(`PATCH /documents/${id}`, { folder_id: folders[folder] })
   }
   await create(mei, 'handbook', 'Team handbook', '# Team handbook\n\nEveryone has a yearly **training budget**.', 'People')
   await create(ben, 'beta', 'Beta customers', [{ do: 'append_rows', values: [['Customer', 'Seats']] }], 'Marketing')

@@ -44,8 +44,8 @@ fn pages_add_up_to_the_whole_list() {
         let id = ana.request("POST /documents", json!({ "kind": "text", "title": name, "content": "tea" }));
         let id = id["id"].as_str().unwrap();
         ana.request(&format!("PUT /documents/{id}/star"), Value::Null);
-        let shared = json!({ "owner": ana.id, "people": { &ben.id: "read" } });
-        ana.request(&format!("PUT /folders/Folder{number}"), shared);
+        let folder = ana.create_folder(&format!("Folder{number}"), "private");
+        ana.request(&format!("PATCH /folders/{folder}/sharing"), json!({ "people": { &ben.id: "read" } }));
         let trashed = ana.request("POST /documents", json!({ "kind": "text" }));
         ana.request(&format!("DELETE /documents/{}", trashed["id"].as_str().unwrap()), Value::Null);
         ana.request(

@@ -109,6 +109,11 @@ fn every_operation_requires_its_role() {
                 continue;
             }
 
+            // Only members and administrators see who has access, and a preview needs the role of its change.
+            if ["read_sharing", "preview_sharing"].contains(&name) {
+                continue;
+            }
+
             let level = REQUIRED_ROLES.iter().position(|(_, names)| names.split(' ').any(|it| it == name));
             let level = level.unwrap_or_else(|| panic!("add {name} to REQUIRED_ROLES"));
             let denial = format!("requires the {} role", REQUIRED_ROLES[level].0);

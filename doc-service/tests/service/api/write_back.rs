@@ -131,11 +131,13 @@ fn changing_metadata_does_not_modify_a_document() {
     };
     let order = ids("");
 
+    let [trips, travel] = ["Trips", "Travel"].map(|name| root.create_folder(name, "team"));
+    let [in_trips, in_travel] = [&trips, &travel].map(|id| format!("?folder_id={id}"));
     for (request, body, query) in [
-        ("PATCH /documents/older", json!({ "folder": "Trips" }), "?folder=Trips"),
+        ("PATCH /documents/older", json!({ "folder": "Trips" }), &in_trips[..]),
         ("PATCH /documents/older", json!({ "title": "Rome" }), "?search=rome"),
-        ("PATCH /folders/Trips", json!({ "path": "Travel" }), "?folder=Travel"),
-        ("PUT /documents/older/sharing", json!({ "owner": "", "workspace": "read" }), "?folder=Travel"),
+        (&format!("PATCH /folders/{trips}"), json!({ "parent_id": travel }), &in_travel),
+        ("PUT /documents/older/sharing", json!({ "owner": "", "workspace": "read" }), &in_travel),
     ] {
         assert!(root.status(request, body) < 300, "{request}");
         assert_eq!(root.get("/documents/older")["modified"], created["modified"], "{request}");

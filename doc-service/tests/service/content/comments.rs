@@ -208,6 +208,7 @@ fn guest_can_review_a_document_in_the_browser_during_an_outage() {
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     let guest = root.create_link(&id, json!({ "role": "comment" }));
     root.add_member("Rosa", "write");
+    root.share_with_all(&id);
     let mut people = Yjs::run(&["comments.mjs", &stage.address()]);
     people.call("open", json!({ "id": id, "guest": guest.token, "writer": root.token }));
     stage.service.kill();

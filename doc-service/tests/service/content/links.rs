@@ -33,7 +33,7 @@ fn links_open_the_nearest_document_and_survive_renames() {
     for (request, body) in [
         (format!("PATCH /documents/{b}"), json!({ "title": "Renamed" })),
         (format!("PATCH /documents/{b}"), json!({ "title": "Again", "folder": "Archive" })),
-        ("PATCH /folders/Vault".into(), json!({ "path": "Moved" })),
+        (format!("PATCH /folders/{}", root.folder_of(&b)), json!({ "name": "Moved" })),
         (format!("POST /trash/{b}/restore"), Value::Null),
     ] {
         if body.is_null() {
@@ -56,6 +56,7 @@ fn links_and_templates_reveal_only_readable_documents() {
     let (_stage, root) = start_fixture(&[]);
     let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
     let plan = create(&root, "/Plan", "[[Secret]]");
+    root.share_with_all(&plan);
     let secret = create(&ana, "Ana/Templates/Secret", "[[Plan]]");
     ana.request(&format!("PUT /documents/{secret}/sharing"), json!({ "owner": ana.id, "workspace": null }));
     let guest = root.create_link(&plan, json!({ "role": "write" }));
@@ -69,7 +70,7 @@ fn links_and_templates_reveal_only_readable_documents() {
     assert_eq!(ben.status(&format!("GET /documents/{secret}/references"), Value::Null), 403);
 
     let copy =
-        ana.request(&format!("POST /documents/{secret}/copies"), json!({ "title": "May", "folder": "" }));
+        ana.request(&format!("POST /documents/{secret}/copies"), json!({ "title": "May", "folder_id": "" }));
     assert_eq!(ana.read(copy["id"].as_str().unwrap()), "[[Plan]]");
     let templates = [&ana, &ben].map(|it| it.list_field("/documents?view=templates", "title"));
     assert_eq!(json!(templates), json!([["Secret"], []]));

@@ -19,6 +19,7 @@ fn search_ignores_word_order_and_respects_permissions() {
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Minutes", "> The **budget** of the [café](https://example.org) was approved.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "title": "Shop" }));
+    root.share_with_all("shop");
     root.request("PUT /documents/shop/values/A1", json!({ "values": [["Budget, \"final\"", null, 3]] }));
     wait::until("both documents are found", || titles(&ana, "search=budget") == ["Shop", "Minutes"]);
     assert_eq!(titles(&ben, "search=budget"), ["Shop"]);
@@ -121,12 +122,13 @@ fn document_list_views_are_specific_to_each_user() {
     ana.request(&format!("PATCH /documents/{plan}"), json!({ "folder": "Projects/2026" }));
     ana.request(&format!("PUT /documents/{diary}/star"), NULL);
     ben.request(&format!("PUT /documents/{plan}/recent"), NULL);
+    let projects = ana.list_field("/folders", "id").remove(0);
     for (query, of_ana, of_ben) in [
         ("view=starred", json!(["Diary"]), json!([])),
         ("view=recent", json!([]), json!(["Plan"])),
         ("view=shared", json!([]), json!(["Plan"])),
-        ("folder=Projects", json!(["Plan"]), json!(["Plan"])),
-        ("folder=Pro", json!([]), json!([])),
+        (&format!("folder_id={}", projects.as_str().unwrap()), json!(["Plan"]), json!(["Plan"])),
+        ("folder_id=unknown", json!([]), json!([])),
     ] {
         assert_eq!(json!([titles(&ana, query), titles(&ben, query)]), json!([of_ana, of_ben]), "{query}");
     }

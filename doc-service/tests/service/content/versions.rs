@@ -109,6 +109,7 @@ fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
 fn reverting_changes_by_author_does_not_remove_restored_text() {
     let (_stage, root) = start_fixture(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
+    root.share_with_all(&id);
     let named = root.name_version(&id, "First");
     cat.request(
         &format!("POST /documents/{id}/commands"),
@@ -131,6 +132,7 @@ fn version_is_created_before_sorting_a_spreadsheet() {
         "PUT /documents/shop/values/A1",
         json!({ "values": [["tea", 3, "=SUM(B:B)"], ["cake", 4]] }),
     );
+    root.share_with_all("shop");
     let named = root.name_version("shop", "Prices");
     ben.request("PUT /documents/shop/values/B2", json!({ "values": [[5]] }));
     let changes = root.get(&format!(

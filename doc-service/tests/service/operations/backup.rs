@@ -384,6 +384,7 @@ fn repaired_documents_are_for_administrators_until_one_confirms_them() {
     let (first, second) = (ids.next().unwrap(), ids.next().unwrap());
     for id in ["plan", &first, &second, "notes"] {
         root.request("POST /documents", json!({ "kind": "text", "id": id }));
+        root.share_with_all(id);
     }
     let guest = root.create_link(&first, json!({ "role": "read" }));
     root.append("plan", "the words of plan");

@@ -252,6 +252,7 @@ async fn members_keep_editing_other_documents_while_a_shard_is_down() {
     assert_eq!(lost, stage.cluster.owner_of("docs:{default}"), "the document list should be lost too");
     assert_ne!(lost, stage.cluster.owner_of("doc:{b}"));
     root.request("POST /documents", json!({ "kind": "text", "id": "b" }));
+    root.share_with_all("b");
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     root.request(&format!("DELETE /members/{}", ben.id), Value::Null);
     let mut open = ana.open("b").await;

@@ -22,7 +22,10 @@ fn access_through_a_group_ends_with_the_membership() {
     let [direct, inherited] = ["Direct", "Inherited"].map(|title| ana.create_text(title, "text"));
     ana.request(&format!("PATCH /documents/{inherited}"), json!({ "folder": "HR" }));
     ana.request(&format!("PATCH /documents/{direct}/sharing"), json!({ "people": { &hr: "admin" } }));
-    ana.request("PATCH /folders/HR/sharing", json!({ "people": { &hr: "comment" } }));
+    ana.request(
+        &format!("PATCH /folders/{}/sharing", ana.folder_of(&inherited)),
+        json!({ "people": { &hr: "comment" } }),
+    );
 
     let agent = ben.create_token(json!({ "role": "read" }));
     let guest = ben.create_link(&direct, json!({ "role": "read" }));

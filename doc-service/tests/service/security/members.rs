@@ -135,6 +135,33 @@ fn member_cannot_take_the_name_of_another() {
 }
 
 #[test]
+fn removed_members_name_and_address_can_be_erased() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, ben] = ["Ana", "Benedikt"].map(|name| root.add_member(name, "write"));
+    root.request(&format!("PUT /members/{}/email", ben.id), json!({ "email": "benedikt@team.example" }));
+    let id = ana.create_text("Plan", "text");
+    ana.share_with_all(&id);
+    for author in [&ben, &ben.create_token(json!({ "role": "comment" })), &ana] {
+        author.request(
+            &format!("POST /documents/{id}/comments"),
+            json!({ "do": "add", "find": "text", "text": "Fine" }),
+        );
+    }
+    let erase = |user: &TestUser| user.status(&format!("DELETE /members/{}/personal-data", ben.id), NULL);
+    assert_eq!(erase(&root), 409);
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
+    assert_eq!([&ana, &root].map(erase), [403, 204]);
+
+    for path in ["/members".to_owned(), format!("/documents/{id}/comments")] {
+        let shown = root.get(&path).to_string();
+        assert!(
+            !shown.contains("enedikt") && shown.contains("Former member") && shown.contains("Ana"),
+            "{shown}"
+        );
+    }
+}
+
+#[test]
 fn browser_manages_accounts_folders_and_access_requests() {
     let (stage, root) = start_fixture(&[]);
     let [(_, ana), (_, eve)] = ["Ana", "Eve"].map(|name| root.invite(name, "admin"));
@@ -147,7 +174,7 @@ fn browser_manages_accounts_folders_and_access_requests() {
     let id = root.create_text("Pay", "text");
     root.request(&format!("PUT /documents/{id}/sharing"), json!({ "owner": "" }));
     assert_eq!(browser.call("shareFolder", json!({})), json!([]));
-    assert_eq!(ben.list_field("/documents?folder=Archive/Work", "role"), ["write"; 2]);
+    assert_eq!(ben.list_field("/documents", "folder"), ["Archive/Plans"; 2]);
     let (_, cleo) = root.invite("Cleo", "write");
     assert_eq!(browser.call("requestAccess", json!({ "cleo": cleo, "id": id })), json!([]));
     let members = root.get("/members")["data"].take();
@@ -164,8 +191,9 @@ fn browser_changes_permissions_only_after_confirmation() {
     let roles = |id: &str| json!(members.each_ref().map(|member| member.role(id)));
     for (id, folder) in [("plan", ""), ("budget", "Work")] {
         root.request("POST /documents", json!({ "kind": "text", "id": id, "folder": folder }));
-        root.request(&format!("PUT /documents/{id}/sharing"), json!({ "owner": ana }));
     }
+    root.request("PUT /documents/plan/sharing", json!({ "owner": ana }));
+    root.request(&format!("PATCH /folders/{}/sharing", root.folder_of("budget")), json!({ "owner": ana }));
     let mut browser = Yjs::run(&["permissions.mjs", &stage.address()]);
 
     browser.call("addPerson", json!({ "invitation": invitation }));

@@ -1,22 +1,26 @@
 //! Checks random sequences of sharing, folders, removal, suspension, trash and data loss against a model of
-//! who may read what. To repeat a run, set `RUSTIDOCS_SEED`.
+//! who may read what. `sharing_model` covers concurrent changes. To repeat a run, set `RUSTIDOCS_SEED`.
 
 use std::collections::BTreeSet;
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::{Cluster, cases, test_seed, wait};
 use serde_json::{Value, json};
-use shared::names::path_segment;
 
 use crate::support::team::{TestUser, start_fixture};
+use crate::support::tokens::token;
 
 const NULL: Value = Value::Null;
+
+/// The member list and the folders, which share a slot.
+const TEAM_KEYS: [&str; 2] = ["docs:members", "docs:{docs:members}:folders"];
 
 /// The expected permissions of one document. Members are identified by their index.
 #[derive(Default)]
 struct Document {
     id: String,
-    owner: usize,
+    /// `None` if the owner is the keeper of the folders.
+    owner: Option<usize>,
     people: BTreeSet<usize>,
     is_shared_with_all: bool,
     /// The index of the shared folder that the document is in.
@@ -63,27 +67,26 @@ fn nobody_can_read_more_than_was_intended() {
     let members = ["Ana", "Ben", "Cleo", "Dan"].map(|name| root.add_member(name, "write"));
     let keeper = root.add_member("Keeper", "write");
     // The second folder is inside the first.
-    let (mut paths, mut readers) = (["A".to_owned(), "A/B".to_owned()], [BTreeSet::new(), BTreeSet::new()]);
-    let share_folder = |path: &str, readers: &BTreeSet<usize>| {
-        let people: Value = readers.iter().map(|at| (&members[*at].id, "read")).collect();
-        root.request(
-            &format!("PUT /folders/{}", path_segment(path)),
-            json!({ "owner": keeper.id, "people": people }),
-        );
+    let outer = keeper.create_folder("A", "private");
+    let folders = [outer.clone(), keeper.create_folder("B", &outer)];
+    let mut readers = [BTreeSet::new(), BTreeSet::new()];
+    let share_folder = |id: &str, readers: &BTreeSet<usize>| {
+        let roles =
+            members.iter().enumerate().map(|(at, it)| (&it.id, readers.contains(&at).then_some("read")));
+        root.request(&format!("PATCH /folders/{id}/sharing"), json!({ "people": Value::from_iter(roles) }));
     };
-    paths.iter().for_each(|path| share_folder(path, &BTreeSet::new()));
     let (mut removed, mut suspended) = (BTreeSet::new(), BTreeSet::new());
     // After the member list is rolled back, members and folders may also grant too little access.
     let (mut past_teams, mut is_team_rolled_back) = (Vec::new(), false);
     let mut documents = [0, 1].map(|owner| Document {
         id: members[owner].create_text("Plan", "text"),
-        owner,
+        owner: Some(owner),
         ..Document::default()
     });
 
     for step in 0..cases(45, 600) {
         let (document, action) = (&mut documents[pick(2)], pick(30));
-        past_teams.push(read_hash(&stage.cluster, "docs:members"));
+        past_teams.push(TEAM_KEYS.map(|key| read_hash(&stage.cluster, key)));
         let id = document.id.clone();
         if !document.is_trashed {
             document.past.push(keys(&id).map(|key| read_hash(&stage.cluster, &key)));
@@ -95,13 +98,16 @@ fn nobody_can_read_more_than_was_intended() {
                 document.is_trashed = false;
             }
             0..6 => {
-                (document.owner, document.is_shared_with_all) = (pick(4), pick(4) == 0);
-                document.people = (0..pick(3)).map(|_| pick(4)).collect();
-                document.is_rolled_back &= document.folder.is_some();
+                let owner = pick(4);
+                document.owner = Some(owner);
+                document.is_shared_with_all = pick(4) == 0;
+                document.people = (0..pick(3)).map(|_| pick(4)).filter(|at| *at != owner).collect();
+                // A new owner takes the document out of its folder.
+                document.folder = None;
+                document.is_rolled_back = false;
                 let people: Value = document.people.iter().map(|at| (&members[*at].id, "read")).collect();
                 let workspace = document.is_shared_with_all.then_some("read");
-                let sharing =
-                    json!({ "owner": members[document.owner].id, "people": people, "workspace": workspace });
+                let sharing = json!({ "owner": members[owner].id, "people": people, "workspace": workspace });
                 root.request(&format!("PUT /documents/{id}/sharing"), sharing);
             }
             6..8 => document.guests.push((root.create_link(&id, json!({ "role": "read" })), true)),
@@ -134,25 +140,24 @@ fn nobody_can_read_more_than_was_intended() {
             }
             18 if step > cases(25, 0) && pick(cases(1, 20)) == 0 => {
                 past_teams.truncate(1 + pick(past_teams.len()));
-                roll_back(&stage.cluster, "docs:members", past_teams.last().unwrap());
+                for (key, fields) in TEAM_KEYS.iter().zip(past_teams.last().unwrap()) {
+                    roll_back(&stage.cluster, key, fields);
+                }
                 is_team_rolled_back = true;
             }
             20..24 if !document.is_trashed && !is_team_rolled_back => {
                 document.folder = [None, Some(0), Some(1)][pick(3)];
-                let folder = document.folder.map_or("", |at| &paths[at]);
-                root.request(&format!("PATCH /documents/{id}"), json!({ "folder": folder }));
+                document.owner.take_if(|_| document.folder.is_some());
+                let folder = document.folder.map_or("", |at| &folders[at]);
+                root.request(&format!("PATCH /documents/{id}"), json!({ "folder_id": folder }));
             }
             24..28 if !is_team_rolled_back => {
                 let at = pick(2);
                 readers[at] = (0..pick(3)).map(|_| pick(4)).collect();
-                share_folder(&paths[at], &readers[at]);
+                share_folder(&folders[at], &readers[at]);
             }
             28 if !is_team_rolled_back && documents.iter().all(|it| !it.is_trashed && !it.is_rolled_back) => {
-                root.request(
-                    &format!("PATCH /folders/{}", path_segment(&paths[0])),
-                    json!({ "path": format!("R{step}") }),
-                );
-                paths = [format!("R{step}"), format!("R{step}/B")];
+                root.request(&format!("PATCH /folders/{outer}"), json!({ "name": format!("R{step}") }));
             }
             29 => {
                 let member = pick(4);
@@ -172,8 +177,9 @@ fn nobody_can_read_more_than_was_intended() {
         let lists = members.each_ref().map(|member| member.try_request("GET /documents", NULL).body);
         for document in &documents {
             for (at, member) in members.iter().enumerate() {
-                let is_shared =
-                    at == document.owner || document.is_shared_with_all || document.people.contains(&at);
+                let is_shared = Some(at) == document.owner
+                    || document.is_shared_with_all
+                    || document.people.contains(&at);
                 let inherits =
                     document.folder.is_some_and(|last| readers[..=last].iter().any(|it| it.contains(&at)));
                 let is_member = !removed.contains(&at) && !suspended.contains(&at);
@@ -204,6 +210,7 @@ async fn document_that_loses_its_metadata_is_only_for_administrators() {
         "docs:{default}",
         &unlisted,
     ]);
+    let application = root.with_token(&token(json!({ "workspace": "default", "role": "write" })));
     for (id, is_private) in [("listed", true), (&unlisted, true), ("new", false)] {
         let mut tab = ana.open(id).await;
         roll_back(&stage.cluster, &keys(id)[0], &[]);
@@ -211,7 +218,7 @@ async fn document_that_loses_its_metadata_is_only_for_administrators() {
         wait::until("the document is recreated", || {
             read_hash(&stage.cluster, &keys(id)[0]).contains(&"created".into())
         });
-        assert_eq!([can_read(&ana, id), can_read(&ben, id)], [true, !is_private], "{id}");
+        assert_eq!([&ana, &ben, &application].map(|it| can_read(it, id)), [true, false, !is_private], "{id}");
     }
 }
 
@@ -219,6 +226,7 @@ async fn document_that_loses_its_metadata_is_only_for_administrators() {
 fn lowered_roles_do_not_return_after_a_rollback() {
     let (stage, root) = start_fixture(&[]);
     let (ana, id) = (root.add_member("Ana", "admin"), root.create_text("Plan", "text"));
+    root.share_with_all(&id);
     let guest = root.create_link(&id, json!({ "role": "write" }));
     let past =
         ["docs:members".to_owned(), keys(&id)[1].clone()].map(|key| (read_hash(&stage.cluster, &key), key));

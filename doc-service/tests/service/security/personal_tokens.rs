@@ -55,7 +55,10 @@ fn token_of_an_administrator_cannot_share_delete_or_manage() {
         (format!("DELETE /documents/{id}"), NULL),
         (format!("POST /documents/{id}/links"), json!({ "role": "read" })),
         (format!("PATCH /documents/{id}/sharing"), json!({ "workspace": "read" })),
-        ("PATCH /folders/Work/sharing".to_owned(), json!({ "workspace": "read" })),
+        (
+            format!("PATCH /folders/{}/sharing", ana.create_folder("Work", "private")),
+            json!({ "workspace": "read" }),
+        ),
         (format!("POST /members/{}/tokens", ana.id), another),
         (format!("POST /members/{}/invitations", ana.id), NULL),
         ("GET /audit".to_owned(), NULL),

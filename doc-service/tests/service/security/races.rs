@@ -42,9 +42,9 @@ fn concurrent_grants_equal_a_serial_order() {
     let plan = ana.create_text("Plan", "text");
     let in_folder = ana.request("POST /documents", json!({ "kind": "text", "folder": "Work" }))["id"].take();
 
-    for (path, id) in
-        [(format!("/documents/{plan}"), &plan[..]), ("/folders/Work".into(), in_folder.as_str().unwrap())]
-    {
+    let in_folder = in_folder.as_str().unwrap();
+    let folder = format!("/folders/{}", ana.folder_of(in_folder));
+    for (path, id) in [(format!("/documents/{plan}"), &plan[..]), (folder, in_folder)] {
         let change = format!("PATCH {path}/sharing");
         for round in 0..ROUNDS / 2 {
             ana.request(&change, json!({ "people": { &ben.id: "admin", &cleo.id: null, &dan.id: null } }));

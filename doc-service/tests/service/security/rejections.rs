@@ -271,20 +271,26 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     for request in ["GET /audit", "GET /audit/export", "DELETE /quarantine"] {
         add(request, &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
     }
+    add("DELETE /members/x/personal-data", &null, &[(&ben.token, 403, "admin role")]);
+    add("GET /folders", &null, &[(&owner, 403, elsewhere)]);
     add(
-        "GET /folders",
-        &null,
-        &[(&owner, 403, elsewhere), (&grants("workspace", "team", "admin"), 403, elsewhere)],
+        "POST /folders",
+        &json!({ "name": "b" }),
+        &[(&rita.token, 403, "write role"), (&owner, 403, elsewhere)],
     );
+    let planned_move = json!({ "move_to": "team" });
     for (request, body) in [
-        ("PUT /folders/a", &mine),
+        ("GET /folders/a", &null),
+        ("GET /folders/a/sharing", &null),
         ("PATCH /folders/a/sharing", &mine),
-        ("PATCH /folders/a", &json!({ "path": "b" })),
+        ("POST /folders/a/sharing/previews", &planned_move),
+        ("PATCH /folders/a", &json!({ "name": "b" })),
         ("DELETE /folders/a", &null),
     ] {
-        add(request, body, &[(&rita.token, 403, "write role"), (&owner, 403, elsewhere)]);
+        add(request, body, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
     }
-    add("DELETE /folders/a", &null, &[(&ben.token, 403, "only the owner")]);
+    add("GET /documents/plan/sharing", &null, &[(&ben.token, 403, elsewhere)]);
+    add("POST /documents/plan/sharing/previews", &planned_move, &[(&ben.token, 403, elsewhere)]);
     for (request, body) in [
         ("GET /inbox", &null),
         ("DELETE /inbox/x", &null),
@@ -460,6 +466,7 @@ async fn setup() -> (ServiceFixture, String) {
             shows.as_str().is_some_and(|shows| !shows.contains("update:"))
         });
     }
+    ask("PATCH", "/documents/notes/sharing", json!({ "workspace": "write" }));
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
     assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
     let link = ask("POST", "/documents/notes/links", json!({ "role": "write" })).json();
@@ -469,7 +476,8 @@ async fn setup() -> (ServiceFixture, String) {
     wait::until("the background work is done", || {
         let keys = state(&stage).pop().unwrap();
         let exists = |key: &str| keys.as_array().unwrap().contains(&json!(key));
-        exists("docs:trash-clock") && exists("docs:explicit-permissions") && !exists("docs:revocations")
+        ["docs:trash-clock", "docs:explicit-permissions"].into_iter().all(exists)
+            && !exists("docs:revocations")
     });
     (stage, revoked)
 }

@@ -49,6 +49,11 @@ impl TestUser {
         TestUser { address: service.address(), ..self.clone() }
     }
 
+    /// Returns a user of the same service with another token.
+    pub(crate) fn with_token(&self, token: &str) -> TestUser {
+        TestUser { token: token.to_owned(), id: String::new(), ..self.clone() }
+    }
+
     /// Sends a request such as `GET /trash`.
     pub(crate) fn try_request(&self, request: &str, body: Value) -> TestResponse {
         let ((method, path), bearer) = (request.split_once(' ').unwrap(), format!("Bearer {}", self.token));
@@ -99,6 +104,25 @@ impl TestUser {
             .to_owned();
         self.append(&id, text);
         id
+    }
+
+    /// Creates a folder in another one, or in `private` or `team`. Returns its id.
+    #[track_caller]
+    pub(crate) fn create_folder(&self, name: &str, parent: &str) -> String {
+        let folder = self.request("POST /folders", json!({ "name": name, "parent_id": parent }));
+        folder["id"].as_str().unwrap().to_owned()
+    }
+
+    /// Returns the id of a document's folder.
+    #[track_caller]
+    pub(crate) fn folder_of(&self, id: &str) -> String {
+        self.get(&format!("/documents/{id}"))["folder_id"].as_str().unwrap().to_owned()
+    }
+
+    /// Lets all members edit a document.
+    #[track_caller]
+    pub(crate) fn share_with_all(&self, id: &str) {
+        self.request(&format!("PATCH /documents/{id}/sharing"), json!({ "workspace": "write" }));
     }
 
     #[track_caller]

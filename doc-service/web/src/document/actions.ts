@@ -12,7 +12,7 @@ import type { MenuItem } from '../ui/menu'
 
 /** Creates a document. Without an id, the service picks one. */
 export async function create(kind: DocumentInfo['kind'], title: string, id?: string, folder?: string): Promise<DocumentInfo> {
-  return await request<DocumentInfo>('POST', '/documents', { body: { kind, title, id, folder } })
+  return await request<DocumentInfo>('POST', '/documents', { body: { kind, title, id, folder_id: folder } })
 }
 
 /** Renames a document. */
@@ -33,12 +33,12 @@ export function confirmDelete({ id, title }: DocumentInfo, done: () => void): vo
   })
 }
 
-async function openCopy(id: string, body: { title: string | null; folder?: string }): Promise<void> {
+async function openCopy(id: string, body: { title: string | null; folder_id?: string }): Promise<void> {
   const made = await request<DocumentInfo>('POST', `${documentPath(id)}/copies`, { body, wait: WAIT_MS.work })
   location.assign(pagePath(made.id))
 }
 
-/** Prompts for a template and a title, and opens a copy of the template in `folder`. */
+/** Prompts for a template and a title, and opens a copy of the template in the folder with this id. */
 export function createFromTemplate(folder = ''): void {
   const { fromTemplate, template, templateHint, create } = messages.linking
   const show = ({ data: documents }: DocumentList): void => {
@@ -48,7 +48,7 @@ export function createFromTemplate(folder = ''): void {
     const choice = h('select', { autofocus: true }, ...documents.map(({ id, title }) => h('option', { value: id }, title)))
     const title = h('input', { type: 'text', maxlength: 250, autocomplete: 'off' })
     const fields = [h('label', { class: 'field' }, template, choice), h('label', { class: 'field' }, messages.title, title)]
-    const run = (): Promise<void> => openCopy(choice.value, { title: title.value.trim() || null, folder })
+    const run = (): Promise<void> => openCopy(choice.value, { title: title.value.trim() || null, folder_id: folder })
     openDialog(fromTemplate, [...fields, hint], { label: create, run })
   }
   requestAll<DocumentList>('/documents?view=templates', { wait: WAIT_MS.work }).then(show, (error: Error) =>

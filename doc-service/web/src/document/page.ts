@@ -13,7 +13,7 @@ import { roleCanWrite, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { getStored, HAS_SHEET_EDITS, setStored } from '../storage'
 import { signInPrompt } from '../team/account'
-import { requestAccessButton } from '../team/inbox'
+import { adminAccessButton, requestAccessButton } from '../team/inbox'
 import { askForName } from '../team/name'
 import { hasSession, tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
@@ -278,6 +278,7 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: A
         h('p', {}, error.message),
         error.status === 401 && signInPrompt(),
         canRequest && requestAccessButton(id),
+        canRequest && adminAccessButton(id),
         again,
       ),
     )

@@ -7,6 +7,7 @@ export const CHART_SERIES_MAX = 30
 export const COMMENT_CHARS_MAX = 5000
 export const DELIMITED_EXTENSIONS = ["csv","tsv","tab"]
 export const ENCODINGS = ["UTF-8","windows-1252","windows-1250","windows-1251","UTF-16LE","Shift_JIS","GBK"]
+export const ERASED_NAME = "Former member"
 export const FILE_BYTES_MAX = 33554432
 export const FORMULA_BYTES_MAX = 8192
 export const IMPORT_EXTENSIONS = ["md","markdown","txt","html","htm","docx","zip","xlsx","xlsm","xls","xlsb","ods","csv","tsv","tab"]

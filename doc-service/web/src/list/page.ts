@@ -10,12 +10,11 @@ import { create, createFromTemplate } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
 import { PAGE_ITEMS_MAX } from '../generated/constants'
-import type { Access, AccessRole, DocumentList, DocumentSummary, SharedFolder } from '../generated/http'
+import type { Access, AccessRole, DocumentList, DocumentSummary } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
 import { reachable } from '../reachability'
 import { roleCanWrite } from '../session'
-import { readFolders, renameFolder, sharedFolderAt, shareFolder } from '../share/folders'
 import { getStored, HAS_EDITS, HAS_SHEET_EDITS, setStored } from '../storage'
 import { accountItems, signInPrompt } from '../team/account'
 import { openInbox, readInbox } from '../team/inbox'
@@ -25,6 +24,7 @@ import { openDialog } from '../ui/dialog'
 import { fill, h, setAttribute, setText } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton } from '../ui/menu'
+import { FolderBar } from './folder-bar'
 import { Row } from './row'
 
 /** Debounce delay for the search field. */
@@ -90,19 +90,16 @@ class List {
   )
 
   private readonly views = h('nav', { class: 'views', 'aria-label': messages.view, hidden: true })
-  private readonly folders = h('datalist', { id: 'folders' })
+  private readonly folders = new FolderBar(
+    id => this.showFolder(id),
+    () => void this.refresh(),
+  )
   private readonly account = h('div', { class: 'account' })
-  private readonly folderActions = h('div', { class: 'choices folder-actions', hidden: true })
   private readonly inbox = h(
     'button',
     { type: 'button', onclick: () => openInbox(this.showFolder, this.refresh) },
     messages.team.inbox.title,
   )
-  /** The inbox as last read. The shared folders are read again when it changes. */
-  private inboxItems = ''
-  private shared: SharedFolder[] = []
-  /** Identifies the buttons that `views` contains. */
-  private shownFolders = ''
   /** Query fragment for the selected view or folder. Empty for all documents. */
   private view = ''
   private readonly known = new Map<string, Row>()
@@ -139,8 +136,7 @@ class List {
         this.errorBanner,
         h('div', { class: 'list-head' }, h('h1', {}, messages.documents), this.making),
         this.views,
-        this.folderActions,
-        this.folders,
+        this.folders.element,
         this.note,
         this.rows,
         this.older,
@@ -177,6 +173,7 @@ class List {
       this.making.hidden = !roleCanWrite(this.role)
       this.show()
       this.saveCopy(this.recent.documents)
+      if (this.rights !== undefined) this.folders.scheduleRead(this.rights)
       // The documents are more important, and the next change retries this.
       void this.refreshInbox().catch(() => {})
       // Retry a failed search, and keep a view up to date.
@@ -194,42 +191,21 @@ class List {
     const { title, titleWith } = messages.team.inbox
     setText(this.inbox, items.length > 0 ? titleWith(items.length) : title)
     this.inbox.classList.toggle('has-items', items.length > 0)
-    if (this.inboxItems === JSON.stringify(items)) return
-    this.shared = await readFolders()
-    this.inboxItems = JSON.stringify(items)
-    this.show()
   }
 
-  /** The selected folder, if any. */
+  /** The id of the selected folder, if any. */
   private get folder(): string | undefined {
-    return new URLSearchParams(this.view).get('folder') ?? undefined
+    return new URLSearchParams(this.view).get('folder_id') ?? undefined
   }
 
-  private readonly showFolder = (folder: string): void => {
-    this.view = `&folder=${encodeURIComponent(folder)}`
-    this.inboxItems = ''
-    void this.refresh()
+  private readonly showFolder = (id: string | undefined): void => {
+    this.showView(id === undefined ? '' : `&folder_id=${encodeURIComponent(id)}`)
   }
 
-  private showFolderActions(): void {
-    const { folder, rights } = this
-    const role = folder === undefined ? undefined : (sharedFolderAt(this.shared, folder)?.role ?? 'admin')
-    this.folderActions.hidden = role === undefined || !roleCanWrite(role) || !roleCanWrite(this.role)
-    if (folder === undefined || this.folderActions.dataset.for === role + folder) return
-    this.folderActions.dataset.for = role + folder
-    const share = (): void => shareFolder(folder, rights?.member ?? undefined, () => this.showFolder(folder))
-    fill(
-      this.folderActions,
-      rights?.member != null &&
-        role === 'admin' &&
-        h('button', { type: 'button', onclick: share }, icon('share'), messages.finding.shareFolder),
-      h(
-        'button',
-        { type: 'button', onclick: () => renameFolder(folder, this.showFolder) },
-        icon('write'),
-        messages.finding.renameFolder,
-      ),
-    )
+  private showView(view: string): void {
+    this.view = view
+    this.folders.select(this.folder)
+    this.scheduleSearch()
   }
 
   private saveCopy(documents: DocumentSummary[]): void {
@@ -288,29 +264,13 @@ class List {
     )
   }
 
-  /** Shows a button for each view, and for each folder of these documents. */
-  private showViews(documents: DocumentSummary[]): void {
-    const ancestorFolders = (folder: string): string[] =>
-      folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
-    const paths = [...documents.flatMap(({ folder }) => folder ?? []), ...this.shared.map(({ path }) => path)]
-    const folders = [...new Set(paths.flatMap(ancestorFolders))].sort()
-    const labels = folders.map(folder => (sharedFolderAt(this.shared, folder) ? messages.finding.sharedFolder(folder) : folder))
-    this.showFolderActions()
-    if (this.views.hidden || labels.join('\n') !== this.shownFolders) {
-      this.shownFolders = labels.join('\n')
-      const button = (value: string, label: string, isFolder = false): HTMLElement => {
-        const onclick = (): void => {
-          this.view = value
-          this.scheduleSearch()
-        }
-        return h('button', { type: 'button', value, onclick }, isFolder && icon('folder'), label)
-      }
-      fill(this.folders, ...folders.map(value => h('option', { value })))
-      fill(
-        this.views,
-        ...Object.entries(messages.finding.views).map(([view, label]) => button(view === 'all' ? '' : `&view=${view}`, label)),
-        ...folders.map((folder, at) => button(`&folder=${encodeURIComponent(folder)}`, labels[at]!, true)),
-      )
+  /** Shows a button for each view. */
+  private showViews(): void {
+    if (this.views.hidden) {
+      const button = (value: string, label: string): HTMLElement =>
+        h('button', { type: 'button', value, onclick: () => this.showView(value) }, label)
+      const views = Object.entries(messages.finding.views)
+      fill(this.views, ...views.map(([view, label]) => button(view === 'all' ? '' : `&view=${view}`, label)))
       this.views.hidden = false
     }
     for (const button of this.views.querySelectorAll('button'))
@@ -378,7 +338,7 @@ class List {
     const found = this.found?.query === this.query ? this.found.documents : []
     const ids = new Set(found.map(({ id }) => id))
     const documents = [...found, ...this.recent.documents.filter(({ id }) => !ids.has(id))]
-    this.showViews(this.recent.documents)
+    this.showViews()
     const token = tokenFor()
     const now = Date.now()
     const gone = new Set(this.known.keys())
@@ -390,7 +350,7 @@ class List {
         // The menu is based on the permissions of the token used for the list. A link to this document may
         // grant fewer permissions.
         if (token !== null) useToken(info.id, token, [])
-        row = new Row(info, () => roleCanWrite(this.role), this.refresh)
+        row = new Row(info, () => roleCanWrite(this.role), this.refresh, this.folders.moveDocument)
         this.known.set(info.id, row)
       }
       row.show(info, now, this.available.includes(info.id))
@@ -465,7 +425,7 @@ class List {
     this.errorBanner.hidden = true
     await deleteCopy(LIST)
     void deleteInaccessible()
-    this.rows.hidden = this.views.hidden = this.folderActions.hidden = this.making.hidden = this.older.hidden = true
+    this.rows.hidden = this.views.hidden = this.folders.element.hidden = this.making.hidden = this.older.hidden = true
     this.note.hidden = false
     fill(this.account)
     const invited = (await Promise.all(sharedDocumentIds().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)

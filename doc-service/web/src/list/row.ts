@@ -6,7 +6,6 @@ import { changes, confirmDelete, copyMenuItem, downloads, rename } from '../docu
 import type { DocumentSummary } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
-import { normalizeFolder, readFolders, sharedFolderAt } from '../share/folders'
 import { openDialog, promptText } from '../ui/dialog'
 import { h, setAttribute, setText } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -31,6 +30,7 @@ export class Row {
     public info: DocumentSummary,
     private readonly canCreate: () => boolean,
     private readonly onChange: () => Promise<void>,
+    private readonly move: (info: DocumentSummary) => void,
   ) {
     const kind = info.kind === 'sheet' ? messages.sheet : messages.text
     const link = h(
@@ -77,24 +77,6 @@ export class Row {
     )
   }
 
-  private promptMove(): void {
-    const { move, folder, folderHint } = messages.finding
-    const name = h('input', { type: 'text', value: this.info.folder, list: 'folders', autocomplete: 'off', autofocus: true })
-    const moveIt = async (): Promise<void> => {
-      await request('PATCH', documentPath(this.info.id), { body: { folder: name.value.trim() } })
-      await this.onChange()
-    }
-    const run = async (): Promise<void> => {
-      const shared = sharedFolderAt(await readFolders(), normalizeFolder(name.value))
-      if (shared === undefined || this.info.shared_folders?.includes(shared.id)) return await moveIt()
-      openDialog(messages.finding.moveQuestion(shared.path), [h('p', {}, messages.finding.inheritHint)], {
-        label: move,
-        run: moveIt,
-      })
-    }
-    openDialog(move, [h('label', { class: 'field' }, folder, name), h('p', { class: 'hint' }, folderHint)], { label: move, run })
-  }
-
   private items(): MenuItem[] {
     const { info, onChange: changed } = this
     const done = async (title: string): Promise<void> => {
@@ -107,7 +89,7 @@ export class Row {
       ...(this.canCreate() ? [copyMenuItem(info)] : []),
       ...(!roleCanWrite(info.role)
         ? []
-        : [{ label: messages.finding.move, icon: 'folder', run: () => this.promptMove() } as const]),
+        : [{ label: messages.finding.move, icon: 'folder', run: () => this.move(info) } as const]),
       ...changes(info.role, promptRename, () =>
         confirmDelete(info, () => {
           void changed()

@@ -49,7 +49,7 @@ export function errorMessage(problem: Problem): string {
     case 'forbidden_origin':
       return tr('The server doesn’t accept requests at this address. Ask an administrator for the right one.')
     case 'folder_access':
-      return tr('Only the owner or a manager can make this change.')
+      return tr('You don’t have permission to do this in that folder.')
     case 'move_changes_access':
       return tr('Moving “{name}” would change who has access. Ask its owner to move it.', { name })
 
@@ -132,12 +132,12 @@ export function errorMessage(problem: Problem): string {
       return tr('You can’t do this to your own account. Ask another administrator.')
     case 'invalid_owner':
       return tr('The new owner must be another member who is an editor or an administrator.')
-    case 'folder_exists':
-      return tr('A shared folder named “{name}” already exists. Choose a different name.', { name })
-    case 'folder_in_use':
-      return tr('Other members also use a folder named “{name}”. Rename yours, or ask an administrator to share it.', { name })
+    case 'ambiguous_folder':
+      return tr('Several folders are named “{name}”. Choose one from the list.', { name })
+    case 'folder_not_empty':
+      return tr('Only an empty folder can be deleted. Move or delete everything in it first.')
     case 'too_many_folders':
-      return tr('A member can own up to {limit} shared folders.', { limit })
+      return tr('You can create up to {limit} folders.', { limit })
     case 'too_many_members':
       return tr('A team can have up to {limit} members.', { limit })
     case 'too_many_links':

@@ -3,7 +3,7 @@
 
 import { documentPath, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request, requestAll } from '../api'
-import type { Access, CreateLinkResponse, LinkList, ShareLink, Sharing } from '../generated/http'
+import type { Access, CreateLinkResponse, LinkList, ShareLink } from '../generated/http'
 import { messages } from '../messages'
 import { requestAccessButton } from '../team/inbox'
 import { tokenFor } from '../tokens'
@@ -12,8 +12,7 @@ import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatDay } from '../ui/time'
-import { readFolders } from './folders'
-import { userList } from './members'
+import { UserList } from './members'
 
 /** The roles of links and personal tokens, which can neither share nor delete. */
 export const LIMITED_ROLES = ['read', 'comment', 'write'] as const
@@ -39,30 +38,24 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
   if (access.links) {
     const attempts = new RequestRunner()
     const [document, path] = [info.id, `${documentPath(info.id)}/sharing`]
-    const [quarantine, inherited] = [h('div'), h('div')]
+    const quarantine = h('div')
     const confirm = async (): Promise<void> => {
-      await request('PUT', path, { body: await read(), document })
-      await read()
+      await request('PATCH', path, { body: {}, document })
+      await showQuarantine()
     }
-    const read = async (): Promise<Sharing> => {
+    const showQuarantine = async (): Promise<void> => {
       const now = await request<DocumentInfo>('GET', documentPath(document), { document })
-      const ids = now.shared_folders ?? []
-      const folders = ids.length > 0 ? (await readFolders()).filter(({ id }) => ids.includes(id)) : []
-      fill(inherited, ...folders.map(folder => h('p', { class: 'hint' }, messages.team.inherited(folder.path))))
-      if (folders.length < ids.length) inherited.append(h('p', { class: 'hint' }, messages.team.inheritedUnknown))
       const review = [
         h('p', { class: 'error' }, messages.team.quarantineHint),
         attempts.button(messages.team.confirmAccess, confirm),
       ]
       fill(quarantine, ...(now.quarantined === true ? review : []))
-      return now.sharing
     }
-    const people = access.team === true && userList({ read, path, document }, access.member ?? undefined, attempts)
+    const people = access.team === true && new UserList({ path, document, onRead: showQuarantine }, attempts).element
     const links = new Links(info)
     openDialog(title, [
       quarantine,
       people,
-      inherited,
       attempts.error,
       address,
       h('p', { class: 'hint' }, messages.plainLinkHint),

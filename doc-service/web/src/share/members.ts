@@ -1,11 +1,12 @@
 // The members and groups who have access to a document or a folder.
 
 import { request, WAIT_MS } from '../api'
-import type { AccessRole, Sharing, SharingChange } from '../generated/http'
+import type { AccessRole, EffectiveAccess, InheritedGrant, SharingChange } from '../generated/http'
 import { messages } from '../messages'
 import { readTeam, summary } from '../team/groups'
-import { h } from '../ui/dom'
+import { fill, h } from '../ui/dom'
 import { dropdown, entry, type Options, type RequestRunner, replaceRows } from '../ui/panel'
+import { confirmWiderAccess, memberList, roleName } from './preview'
 
 const labels = messages.team
 
@@ -18,37 +19,44 @@ const SHARED_RIGHTS: Options<Permission> = [['none', labels.noAccess], ...ROLES]
 
 const RIGHTS: Options<Permission> = [...SHARED_RIGHTS, ['owner', labels.owns]]
 
+/** The key of the grant for applications' workspace tokens. */
+const APPLICATIONS = 'applications'
+
 /** A document or a folder. */
 interface Subject {
-  /** Fetches the current settings. */
-  read: () => Promise<Sharing>
-  /** The path for changing them. */
+  /** The path of its sharing settings. */
   path: string
   document?: string
+  /** Called whenever the settings have been read. */
+  onRead?: (access: EffectiveAccess) => Promise<void> | void
 }
 
-/** Returns the member list. If there is no owner yet, `self` becomes the owner. */
-export function userList(
-  { path, document, ...subject }: Subject,
-  self: string | undefined,
-  attempts: RequestRunner,
-): HTMLElement {
-  const list = h('ul', { class: 'entries permissions', 'aria-label': labels.members })
-  const current = async (): Promise<Required<Sharing> | undefined> => {
-    const sharing = await subject.read()
-    const owner = sharing.owner || self
-    return owner === undefined ? undefined : { workspace: null, people: {}, ...sharing, owner }
+/** Shows who has access and why, and changes the grants. */
+export class UserList {
+  private readonly grants = h('ul', { class: 'entries permissions', 'aria-label': labels.members })
+  private readonly result = h('details', { class: 'effective' })
+  readonly element = h('div', {}, this.grants, this.result)
+
+  constructor(
+    private readonly subject: Subject,
+    private readonly attempts: RequestRunner,
+  ) {
+    void attempts.run(() => this.read())
   }
-  const grant =
-    (member: string | null) =>
-    async (right: Permission): Promise<void> => {
-      await request('PATCH', path, { body: changeOf(member, right), document, wait: WAIT_MS.work })
-      await read()
-    }
-  const read = async (): Promise<void> => {
-    const [sharing, { members, groups }] = await Promise.all([current(), readTeam()])
-    if (sharing === undefined) return
-    const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
+
+  /** Applies a change. If it benefits members whom it does not name, the user must confirm that first. */
+  async change(change: SharingChange, namesMember = false): Promise<void> {
+    const { path, document } = this.subject
+    if (namesMember || (await confirmWiderAccess(path, { sharing: change }, document)))
+      await request('PATCH', path, { body: change, document, wait: WAIT_MS.work })
+    await this.read()
+  }
+
+  private async read(): Promise<void> {
+    const { path, document, onRead } = this.subject
+    const [access, { members, groups }] = await Promise.all([request<EffectiveAccess>('GET', path, { document }), readTeam()])
+    const { owner, workspace, people = {} } = access.sharing
+    const others = members.filter(({ id, state }) => id !== owner && state !== 'removed')
     const candidates = [
       ...others.map(({ id, name }) => ({ id, name, facts: null, rights: RIGHTS })),
       ...groups.map(group => ({
@@ -58,25 +66,41 @@ export function userList(
         rights: SHARED_RIGHTS,
       })),
     ]
-    const named = candidates.filter(({ id }) => id in sharing.people)
-    const rest = candidates.filter(({ id }) => !(id in sharing.people))
+    const applications = { id: APPLICATIONS, name: messages.access.applications, facts: null, rights: SHARED_RIGHTS }
+    const named = [...candidates, applications].filter(({ id }) => id in people)
+    const rest = candidates.filter(({ id }) => !(id in people))
+
+    const grant = (id: string | null, right: Permission): Promise<void> =>
+      this.change(changeOf(id, right), right === 'none' || others.some(member => member.id === id))
     const row = (name: string, facts: string | null, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
-      entry(name, facts, attempts.setting(name, rights, right, grant(id)))
-    replaceRows(
-      list,
       entry(
-        members.find(({ id }) => id === sharing.owner)?.name ?? messages.someone,
-        null,
-        h('span', { class: 'quiet' }, labels.owns),
-      ),
-      ...named.map(({ id, name, facts, rights }) => row(name, facts, rights, sharing.people[id]!, id)),
-      row(labels.everybody, null, SHARED_RIGHTS, sharing.workspace ?? 'none', null),
-      rest.length > 0 && addPeopleRow(rest, attempts, (id, role) => grant(id)(role)),
+        name,
+        facts,
+        this.attempts.setting(name, rights, right, chosen => grant(id, chosen)),
+      )
+    const ownerName = owner === '' ? messages.access.team : (members.find(({ id }) => id === owner)?.name ?? messages.someone)
+    replaceRows(
+      this.grants,
+      entry(ownerName, null, h('span', { class: 'quiet' }, labels.owns)),
+      ...access.inherited.map(inheritedRow),
+      ...named.map(({ id, name, facts, rights }) => row(name, facts, rights, people[id]!, id)),
+      row(labels.everybody, inheritedByEveryone(access), SHARED_RIGHTS, workspace ?? 'none', null),
+      rest.length > 0 && addPeopleRow(rest, this.attempts, grant),
     )
+    fill(this.result, h('summary', {}, messages.access.members(access.members.length)), memberList(access.members))
+    await onRead?.(access)
   }
-  void attempts.run(read)
-  return list
 }
+
+function inheritedRow({ grantee, name, role, folder }: InheritedGrant): HTMLElement {
+  const { administrators, applications, from, fromTeam } = messages.access
+  const titles = { member: name, group: labels.groups.label(name), everyone: labels.everybody, administrators, applications }
+  return entry(titles[grantee], folder == null ? fromTeam : from(folder), h('span', { class: 'quiet' }, roleName(role)))
+}
+
+/** Keeps "No access" for all members from being misread when a folder gives them access. */
+const inheritedByEveryone = ({ inherited }: EffectiveAccess): string | null =>
+  inherited.some(({ grantee }) => grantee === 'everyone') ? messages.access.besidesFolder : null
 
 /** Describes a new permission for a member, a group or everyone. Other grants stay as they are. */
 function changeOf(member: string | null, right: Permission): SharingChange {

@@ -2,7 +2,7 @@
 
 import { documentPath, pagePath } from '../address'
 import { request, requestAll } from '../api'
-import type { InboxItem, InboxItemPage } from '../generated/http'
+import type { Access, InboxItem, InboxItemPage } from '../generated/http'
 import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
@@ -16,9 +16,9 @@ const labels = messages.team.inbox
 export const readInbox = async (): Promise<InboxItem[]> => (await requestAll<InboxItemPage>('/inbox')).data
 
 /** Opens the inbox. `onChange` is called after an item has been removed. */
-export function openInbox(openFolder: (path: string) => void, onChange: () => void): void {
+export function openInbox(openFolder: (id: string) => void, onChange: () => void): void {
   const [attempts, list] = [new RequestRunner(), h('ul', { class: 'entries', 'aria-label': labels.title })]
-  const row = ({ id, time, kind, by, title, document, role }: InboxItem): HTMLElement => {
+  const row = ({ id, time, kind, by, title, document, folder, role }: InboxItem): HTMLElement => {
     const summary = labels.kinds[kind](nameOf(by), title)
     const finish = async (method: string, path = ''): Promise<void> => {
       await request(method, `/inbox/${id}${path}`)
@@ -29,7 +29,7 @@ export function openInbox(openFolder: (path: string) => void, onChange: () => vo
       await finish('DELETE')
       if (document != null) return location.assign(pagePath(document))
       dialog.close()
-      openFolder(title)
+      if (folder != null) openFolder(folder)
     }
     const button = (label: string, run: () => Promise<void>): HTMLElement => attempts.button(label, run, `${label}: ${summary}`)
     const facts = [formatMinute(time), role != null && messages.roles[role]].filter(Boolean).join(' · ')
@@ -60,5 +60,23 @@ export function requestAccessButton(document: string): HTMLElement {
   const button = attempts.button(messages.team.requestAccess, ask)
   button.className = 'primary'
   fill(place, button, attempts.error)
+  return place
+}
+
+/** Returns a button with which an administrator gives themselves access. It is hidden from other members. */
+export function adminAccessButton(document: string): HTMLElement {
+  const place = h('div', { hidden: true })
+  const { openAsAdmin, openAsAdminHint } = messages.access
+  const show = ({ role, member }: Access): void => {
+    if (role !== 'admin' || member == null) return
+    const run = async (): Promise<void> => {
+      await request('PATCH', `${documentPath(document)}/sharing`, { body: { people: { [member]: 'admin' } }, token: null })
+      location.reload()
+    }
+    const onclick = (): unknown => openDialog(openAsAdmin, [h('p', {}, openAsAdminHint)], { label: messages.access.proceed, run })
+    fill(place, h('button', { type: 'button', onclick }, openAsAdmin))
+    place.hidden = false
+  }
+  request<Access>('GET', '/access', { token: null }).then(show, () => {})
   return place
 }

@@ -2,6 +2,7 @@
 
 import { request, requestAll, requestFile, WAIT_MS } from '../api'
 import { save } from '../files'
+import { ERASED_NAME } from '../generated/constants'
 import type { AccessRole, AuditEntryPage, Budget, BudgetUsage, DocumentList, TeamMember, TeamMemberPage } from '../generated/http'
 import { nameOf } from '../history/author'
 import { messages } from '../messages'
@@ -25,8 +26,22 @@ export const readMembers = async (): Promise<TeamMember[]> => (await requestAll<
 export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': labels.members }), h('div', { role: 'status' })]
-  const read = async (): Promise<void> =>
-    replaceRows(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
+  const read = async (): Promise<void> => {
+    const members = await readMembers()
+    const removed = members.filter(({ state, name }) => state === 'removed' && name !== ERASED_NAME)
+    replaceRows(list, ...members.filter(({ state }) => state !== 'removed').map(row), ...removed.map(removedRow))
+  }
+  const removedRow = ({ id, name, email }: TeamMember): HTMLElement => {
+    const run = async (): Promise<void> => {
+      await request('DELETE', `/members/${id}/personal-data`, { wait: WAIT_MS.work })
+      await attempts.run(read)
+    }
+    const confirm = (): void => {
+      openDialog(labels.eraseQuestion(name), [h('p', {}, labels.eraseHint)], { label: labels.erase, isDangerous: true, run })
+    }
+    const facts = [email, labels.states.removed].filter(Boolean).join(' · ')
+    return entry(name, facts, attempts.button(labels.erase, confirm, `${labels.erase}: ${name}`))
+  }
   const row = ({ id, name, email, role, state, suspended, budget }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
     const facts = [email, suspended ? labels.suspended : labels.states[state]].filter(Boolean).join(' · ')

@@ -38,7 +38,11 @@ pub struct Meta {
     /// True if deleted content is retained, for `Y.snapshot`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_deleted: bool,
-    /// The folder, such as `Projects/2026`. Empty if none.
+    /// The id of the folder that contains the document. Empty if none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub folder_id: String,
+    /// The path of that folder, such as `Projects/2026`.
+    // Only earlier versions stored it, and no `folder_id`. It is now looked up for each response.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub folder: String,
     /// Opaque hashes of the document's earlier folders and titles, which keep links to it working.
@@ -54,12 +58,13 @@ pub struct Meta {
     #[serde(default = "Sharing::open")]
     #[schema(required = true)]
     pub sharing: Sharing,
-    /// The member who gave the document away. It counts toward their budget until the owner changes its
-    /// sharing settings. Empty if it counts toward the owner's.
+    /// The member whose budget the document uses, because they added it to a folder that is not theirs, or
+    /// gave it away. Empty if it uses the owner's.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub charged_to: String,
-    /// The ids of the shared folders whose settings the document inherits.
+    /// The folders from which the document inherited in earlier versions. Empty once it has been migrated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(ignore)]
     pub shared_folders: Vec<String>,
     /// True if a repair may have lost changes to the permissions. Members and share links have no access
     /// until an administrator confirms the sharing settings.
@@ -107,6 +112,7 @@ impl Meta {
             modified: now_ms,
             schema: SCHEMA,
             keep_deleted: false,
+            folder_id: String::new(),
             folder: String::new(),
             former_paths: String::new(),
             line_endings: String::new(),
@@ -124,6 +130,11 @@ impl Meta {
     /// The member whose budget the document uses, if any.
     pub fn budget_holder(&self) -> Option<&str> {
         if self.charged_to.is_empty() { self.sharing.owner() } else { Some(&self.charged_to) }
+    }
+
+    /// The folder path that an earlier version stored, if the document has not been migrated yet.
+    pub fn legacy_folder(&self) -> &str {
+        if self.folder_id.is_empty() { &self.folder } else { "" }
     }
 
     /// The options for loading the document.
@@ -161,6 +172,7 @@ impl MetaLookup {
                 "modified" => meta.modified = value.parse().unwrap_or(0),
                 "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
                 "keep_deleted" => meta.keep_deleted = value == "1",
+                "folder_id" => meta.folder_id = value.to_owned(),
                 "folder" => meta.folder = value.to_owned(),
                 "former_paths" => meta.former_paths = value.to_owned(),
                 "line_endings" => meta.line_endings = value.to_owned(),

@@ -39,7 +39,11 @@ impl Meta {
 
     /// Returns the document that a link in this one refers to, given the link's decoded path. As in Obsidian,
     /// the end of a path is enough, and the nearest match wins. Paths starting with `./` or `../` are exact.
-    pub fn resolve_link<'m>(&self, link: &str, candidates: &'m [Meta]) -> Option<&'m Meta> {
+    pub fn resolve_link<'m>(
+        &self,
+        link: &str,
+        candidates: impl IntoIterator<Item = &'m Meta>,
+    ) -> Option<&'m Meta> {
         let (keys, levels_up) = (path_keys(link), link.split('/').filter(|it| *it == "..").count());
         let mut folders: Vec<_> = self.paths().map(|it| it[..it.len().saturating_sub(1)].to_vec()).collect();
         // `/d` is not a folder, and a title can contain slashes.
@@ -54,7 +58,7 @@ impl Meta {
             let is_match = base.is_some() || levels_up == 0 && !link.starts_with("./");
             is_match.then_some((base.map(Reverse), shared, is_current, Reverse(parent.len())))
         };
-        let ranked = candidates.iter().filter_map(|meta| {
+        let ranked = candidates.into_iter().filter_map(|meta| {
             let best = meta.paths().enumerate().filter_map(|(at, path)| rank(at == 0, path)).max()?;
             // Of two namesakes, one that was imported together with this document wins, and then the older.
             let age = (meta.created == self.created, Reverse(meta.created));

@@ -7,47 +7,116 @@ use utoipa::ToSchema;
 
 use crate::users::AccessRole;
 
-/// Access settings for a document or a folder. They do not apply to administrators or share links. The
-/// default grants no access.
+/// The key in [`Sharing::people`] that stands for the workspace tokens that applications sign.
+pub const APPLICATIONS: &str = "applications";
+
+/// Access settings for a document or a folder. They do not apply to share links. The default grants no
+/// access.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sharing {
-    /// The id of the member who can share and delete the document. Empty if no member created it.
+    /// The id of the member who owns the document, or empty if the team does. A document in a folder has that
+    /// folder's owner.
     pub owner: String,
     /// The role granted to everyone in the workspace, if any.
     pub workspace: Option<AccessRole>,
-    /// The roles of other members and of groups, by id.
+    /// The roles of other members and of groups, by id. `applications` stands for workspace tokens.
     #[serde(default)]
     pub people: BTreeMap<String, AccessRole>,
 }
 
-/// A folder whose documents and subfolders inherit its sharing settings.
+/// Everyone who has access to a document or a folder, and why. Share links are listed separately.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct SharedFolder {
-    /// The folder id, which stays the same when the folder is renamed.
-    pub id: String,
-    /// The path, such as `Projects/2026`.
-    pub path: String,
-    /// The folder's own settings, without those of its parents.
+pub struct EffectiveAccess {
+    /// The owner, and the roles that were granted on the document or folder itself.
     pub sharing: Sharing,
-    /// The requesting user's role in the folder.
+    /// True for a folder that does not inherit access from its parent.
+    pub restricted: bool,
+    /// The roles that come from folders, nearest first, and from the team.
+    pub inherited: Vec<InheritedGrant>,
+    /// The resulting role of every member who has access.
+    pub members: Vec<MemberAccess>,
+}
+
+/// A role that a document or a folder inherits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InheritedGrant {
+    /// The kind of user who has the role.
+    pub grantee: GranteeKind,
+    /// The name of the member or the group. Otherwise empty.
+    pub name: String,
+    /// The role.
+    pub role: AccessRole,
+    /// The path of the folder that grants it. `null` for administrators, who manage what the team owns.
+    pub folder: Option<String>,
+}
+
+/// The kinds of users that can be granted a role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum GranteeKind {
+    /// One member.
+    Member,
+    /// The members of a group.
+    Group,
+    /// All members.
+    Everyone,
+    /// All administrators.
+    Administrators,
+    /// Applications with a token for the workspace.
+    Applications,
+}
+
+/// A member's role for a document or a folder.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MemberAccess {
+    /// The member id.
+    pub id: String,
+    /// The member's name.
+    pub name: String,
+    /// The role.
     pub role: AccessRole,
 }
 
-/// Trims the segments of a folder path, and drops empty ones.
-pub fn normalize_folder(path: &str) -> String {
-    path.split('/').map(str::trim).filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/")
-}
-
-/// Returns true if `path` is this folder or one of its subfolders.
-pub fn is_in_folder(path: &str, folder: &str) -> bool {
-    path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+/// The effect that a move or a change of sharing settings would have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccessPreview {
+    /// The members who would get access or a higher role, with their new role.
+    pub gains: Vec<MemberAccess>,
+    /// True if the document or folder would have another owner.
+    pub changes_owner: bool,
 }
 
 impl Sharing {
-    /// Returns the settings of a document that no member created: everyone in the workspace can edit it.
+    /// Returns settings that let everyone in the workspace edit.
     pub fn open() -> Sharing {
         Sharing { workspace: Some(AccessRole::Write), ..Sharing::default() }
+    }
+
+    /// Returns settings that let applications edit, but no members.
+    pub fn for_applications() -> Sharing {
+        Sharing { people: BTreeMap::from([(APPLICATIONS.into(), AccessRole::Write)]), ..Sharing::default() }
+    }
+
+    /// Returns true if these are the first settings of a document that no member created.
+    pub fn is_ownerless_default(&self) -> bool {
+        *self == Sharing::open() || *self == Sharing::for_applications()
+    }
+
+    /// Grants a role to a member or a group, unless they already have a higher one.
+    pub fn grant(&mut self, id: &str, role: AccessRole) {
+        if id != self.owner {
+            let granted = self.people.entry(id.to_owned()).or_insert(role);
+            *granted = role.max(*granted);
+        }
+    }
+
+    /// Adds the grants of other settings, apart from their owner.
+    pub fn merge(&mut self, other: &Sharing) {
+        self.workspace = self.workspace.max(other.workspace);
+        for (id, role) in &other.people {
+            self.grant(id, *role);
+        }
     }
 
     /// The owner's member id, if there is an owner.

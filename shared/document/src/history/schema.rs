@@ -133,7 +133,10 @@ pub struct TrashedDocument {
     pub title: String,
     /// The workspace that the document belonged to.
     pub workspace: String,
-    /// The folder that contained the document.
+    /// The id of the folder that contained the document. Empty if none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub folder_id: String,
+    /// The path of that folder when the document was deleted.
     pub folder: String,
     /// Opaque hashes of its earlier folders and titles.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -147,8 +150,9 @@ pub struct TrashedDocument {
     /// The member whose budget the document used, if not the owner.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub charged_to: String,
-    /// The ids of the shared folders that the document was in.
+    /// The folders from which the document inherited, if an earlier version deleted it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(ignore)]
     pub shared_folders: Vec<String>,
     /// Creation time.
     #[serde(with = "millis")]

@@ -92,6 +92,9 @@ pub struct BudgetUsage {
     pub storage_bytes: u64,
 }
 
+/// The name of a removed member whose personal data has been erased.
+pub const ERASED_NAME: &str = "Former member";
+
 /// A notification in a member's inbox.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -110,6 +113,8 @@ pub struct InboxItem {
     pub title: String,
     /// The document id. Absent for a folder.
     pub document: Option<String>,
+    /// The id of the folder that was shared.
+    pub folder: Option<String>,
     /// The role that was granted or requested.
     pub role: Option<AccessRole>,
 }
@@ -241,4 +246,7 @@ pub enum AuditAction {
     RevokedToken,
     ChangedLinkPolicy,
     ChangedGroup,
+    AdminAccess,
+    ChangedFolder,
+    ErasedMember,
 }

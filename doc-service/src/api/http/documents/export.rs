@@ -15,7 +15,7 @@ use super::request::DocumentRequest;
 use super::text_files::run_with_permit;
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::{Action, Claims, Resource};
+use crate::auth::{Action, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::ApiCall;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp};
@@ -114,9 +114,8 @@ async fn render(
 
 /// Reads a range. A missing spreadsheet is indistinguishable from one that the caller cannot read.
 async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: ApiCall) -> Option<Excerpt> {
-    let id = id.parse().ok()?;
     let auth = &replicas.service().auth;
-    auth.authorize(claims, Action::Read, Resource::Document(&id)).await.ok()?;
+    let (id, _) = auth.authorize_document(claims, Action::Read, id.parse().ok()?).await.ok()?;
     auth.audit.record_opening(claims, &id, "live range").await;
     let Body::Json(answer) = replicas.call(&id, call).await.ok()?.body else { return None };
     serde_json::from_value(answer).ok()

@@ -18,10 +18,9 @@ use super::DocumentPath;
 use super::request::{Deleter, DocumentRequest, Editor, Reader};
 use super::upload::Binary;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
-use crate::auth::{Action, Claims};
+use crate::auth::{Action, AuthorizedDocument, Claims};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
-use crate::store::catalog::Meta;
 use crate::store::export::readable_snapshot_from_state;
 use crate::store::history::HistoryStore;
 
@@ -89,7 +88,7 @@ pub(crate) async fn read(Reader(request, _): Reader, path: PathParam<ImagePath>)
     let Path(ImagePath { name }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
     request.record_opening().await;
-    let bytes = load(service, claims, &service.info(id).await?, name).await?;
+    let bytes = load(service, claims, id, name).await?;
     let bytes = bytes.ok_or_else(|| HttpError::new(ErrorCode::NoImage, "file not found in this document"))?;
     // Other files can contain scripts, so a browser must never display them.
     let media_type = DocumentImage::media_type_for_name(name);
@@ -109,15 +108,15 @@ pub(crate) async fn read(Reader(request, _): Reader, path: PathParam<ImagePath>)
 pub(super) async fn load(
     service: &Service,
     claims: &Claims,
-    meta: &Meta,
+    id: &AuthorizedDocument,
     name: &str,
 ) -> HttpResult<Option<Bytes>> {
-    let bytes = image_store(service)?.image(meta, name).await?;
-    if bytes.is_none() || Action::ReadHistory.is_allowed_for(service.auth.role(claims, &meta.id).await?) {
+    let bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
+    if bytes.is_none() || Action::ReadHistory.is_allowed_for(service.auth.role(claims, id).await?) {
         return Ok(bytes);
     }
     let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
-    let is_in_use = service.export(&meta.id, move |EncodedDocument { kind, update, .. }| {
+    let is_in_use = service.export(id, move |EncodedDocument { kind, update, .. }| {
         let (_permit, text) = (permit, || readable_snapshot_from_state(kind, &update));
         if !DocumentImage::is_hash_name(&name) {
             return Ok(file_names(&text()?).contains(&name));

@@ -21,11 +21,9 @@ use super::text_files::{self, import_weight_max};
 use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
 use crate::api::http::{Caller, HttpError, HttpResult};
-use crate::auth::folders::Folders;
 use crate::replica::calls::Problem;
 use crate::replica::calls::call::locale;
 use crate::room::save::initial_content::InitialContent;
-use crate::service::with_initial_access;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 
 /// A document imported from a file.
@@ -174,7 +172,7 @@ pub async fn import(
         workspace,
         ..NewDocument::default()
     };
-    let meta = with_initial_access(&claims, Catalog::build_meta(new)?, &Folders::default(), false)?;
+    let meta = service.with_initial_access(&claims, Catalog::build_meta(new)?).await?;
     let meta = super::create_with_content(service, claims, meta, sheet).await?;
     let made = ImportedDocument { meta, not_kept: losses, not_kept_near: None, others: Vec::new() };
     Ok((StatusCode::CREATED, Json(json!(made))))

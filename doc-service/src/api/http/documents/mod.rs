@@ -46,13 +46,14 @@ use super::layers::conditions::etag;
 use super::{Caller, HttpError, HttpResult, PathParam, RequestBody};
 use crate::api::http::patch;
 use crate::api::http::query::Paged;
-use crate::auth::authorizer::ListScope;
+use crate::auth::authorizer::{ListScope, role_for_listed_document};
 use crate::auth::claims::TokenScope;
+use crate::auth::folders::{FolderError, FolderTree, PathUse, Place};
 use crate::auth::{AccessRole, Action, Claims, Resource};
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::{CallResponse, initial_state};
 use crate::room::save::initial_content::InitialContent;
-use crate::service::{Service, cannot_change_access, with_initial_access};
+use crate::service::Service;
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search, normalize_folder};
 use crate::store::paging::PageQuery;
 use crate::store::search::SearchCriteria;
@@ -108,8 +109,8 @@ pub struct DocumentListQuery {
     #[serde(default)]
     #[param(max_length = 256)]
     search: String,
-    /// Only list documents in this folder and its subfolders.
-    folder: Option<String>,
+    /// Only list documents in the folder with this id, and in its subfolders.
+    folder_id: Option<String>,
     /// The subset of the caller's documents to list.
     #[serde(default)]
     #[param(inline)]
@@ -118,24 +119,18 @@ pub struct DocumentListQuery {
 
 /// The fields of a document's metadata, or of its entry in a list, that can change between a read and a
 /// write.
-const DERIVED_FIELDS: [&str; 9] = [
-    "modified",
-    "changed_by",
-    "former_paths",
-    "charged_to",
-    "shared_folders",
-    "sharing_version",
-    "role",
-    "starred",
-    "excerpt",
-];
+const DERIVED_FIELDS: [&str; 8] =
+    ["modified", "changed_by", "former_paths", "charged_to", "sharing_version", "role", "starred", "excerpt"];
 
 /// Body of `PATCH /documents/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rename {
     title: Option<String>,
-    /// The folder, such as `Projects/2026`. Empty for no folder.
+    /// The id of the new folder, or an empty string for the top level of the caller's own documents.
+    folder_id: Option<String>,
+    /// Instead, the path of one of the caller's own folders, such as `Projects/2026`. It is created if
+    /// necessary.
     folder: Option<String>,
 }
 
@@ -169,9 +164,7 @@ pub async fn create(
         _ => return Err(HttpError::bad_request("the format must be text, markdown, html or json")),
     };
     new.workspace = service.auth.authorize_create(&claims, new.id.as_deref(), new.workspace).await?;
-    let meta = Catalog::build_meta(new)?;
-    let folders = service.folders_for(&meta).await?;
-    let meta = with_initial_access(&claims, meta, &folders, true)?;
+    let meta = service.with_initial_access(&claims, Catalog::build_meta(new)?).await?;
     let Some(write) = write else {
         service.reserve_storage(&meta, 0).await?;
         return Ok((StatusCode::CREATED, Json(service.create(meta, &claims).await?)));
@@ -193,6 +186,7 @@ async fn create_with_content(
     let created = task::spawn(async move {
         let _space = service.reserve_storage(&meta, content.stored_bytes()).await?;
         content.create(&service.catalog.on_behalf_of(&claims), &meta, LogId::START).await?;
+        service.keep_folder(&meta).await;
         // An editor may have connected before the document existed.
         service.directory.reload(&meta.id).await;
         Ok::<_, CatalogError>(meta)
@@ -212,7 +206,7 @@ async fn create_with_content(
 pub async fn list(
     Caller(service, claims, query): Caller<Paged<DocumentListQuery>>,
 ) -> HttpResult<Json<DocumentList>> {
-    let (page, DocumentListQuery { workspace, search, folder, view }) = query.split();
+    let (page, DocumentListQuery { workspace, search, folder_id, view }) = query.split();
     let scope = match claims.scope {
         // The finder only returns the documents that the token covers.
         TokenScope::Documents(_) => ListScope::Workspace(workspace),
@@ -221,15 +215,21 @@ pub async fn list(
     let (role, page) = match scope {
         ListScope::Workspace(workspace) => {
             let workspace = catalog::validate_workspace(workspace)?;
-            let wanted = SearchCriteria { workspace, search, folder, tags: None, view, page };
+            let folders = match view {
+                DocumentListView::Templates => {
+                    Some(template_folders(&*service.auth.folders.tree().await?, folder_id))
+                }
+                _ => folder_id.map(|id| vec![id]),
+            };
+            let wanted = SearchCriteria { workspace, search, folders, tags: None, view, page };
             (claims.role, service.finder.list(&claims, &wanted).await?)
         }
         ListScope::Document(id) => {
             let meta = match service.info(&id).await {
                 Ok(meta) => (Search::new(&search).matches(&meta.title)
                     && view == DocumentListView::All
-                    && folder.is_none())
-                .then_some(meta),
+                    && folder_id.is_none())
+                .then_some(service.describe(&claims, meta).await?),
                 Err(CatalogError::Unknown(_)) => None,
                 Err(error) => return Err(error.into()),
             };
@@ -247,6 +247,13 @@ pub async fn list(
     Ok(Json(DocumentList { page, role, may_create }))
 }
 
+/// Returns the ids of the folders that are named `Templates`, optionally only those within another folder.
+fn template_folders(tree: &FolderTree, within: Option<String>) -> Vec<String> {
+    let named = tree.iter().filter(|(_, folder)| folder.name.eq_ignore_ascii_case("templates"));
+    let is_within = |id: &&str| within.as_ref().is_none_or(|top| tree.lineage(id).any(|(id, _)| id == top));
+    named.map(|(id, _)| id).filter(is_within).map(str::to_owned).collect()
+}
+
 /// Returns a document's metadata.
 ///
 /// # Errors
@@ -255,11 +262,12 @@ pub async fn list(
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath), responses((status = 200, description = "The metadata.", body = Meta)))]
 pub async fn read(Reader(request, _): Reader) -> HttpResult<Json<Meta>> {
-    Ok(Json(request.service.info(&request.id).await?))
+    let DocumentRequest { service, claims, id, .. } = request;
+    Ok(Json(service.describe(&claims, service.info(&id).await?).await?))
 }
 
-/// Renames a document or moves it to a folder. Moving it into or out of a shared folder requires the `admin`
-/// role.
+/// Renames a document or moves it to a folder. A move that changes who has access requires the `admin`
+/// role, and only the owner can move it to a folder with another owner.
 ///
 /// # Errors
 ///
@@ -271,45 +279,65 @@ pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpRe
     let body = request.receive_json(body).await?;
     let DocumentRequest { service, claims, id, .. } = request;
     let mut meta = service.info(&id).await?;
-    let Rename { title, folder } = patch::parse(body, &meta, &["title", "folder"], &DERIVED_FIELDS)?;
-    if title.is_none() && folder.is_none() {
+    let shown = service.describe(&claims, meta.clone()).await?;
+    let Rename { title, folder_id, folder } =
+        patch::parse(body, &shown, &["title", "folder_id", "folder"], &DERIVED_FIELDS)?;
+    if title.is_none() && folder_id.is_none() && folder.is_none() {
         return Err(HttpError::bad_request("the request body must include a title or a folder"));
     }
+    // A client may send back the fields that it has read.
+    let folder_id = folder_id.filter(|id| *id != shown.folder_id);
+    let folder = folder.map(|path| normalize_folder(&path)).transpose()?.filter(|path| *path != shown.folder);
     // Validate both the title and the folder before changing either.
     Catalog::build_meta(NewDocument {
         kind: "text".into(),
         title: title.clone(),
+        folder_id: folder_id.clone(),
         folder: folder.clone(),
         ..NewDocument::default()
     })?;
-    if let Some(folder) = folder.map(|it| normalize_folder(&it)).transpose()?.filter(|it| *it != meta.folder)
-    {
-        // The move fails if the permissions have changed since `meta` was read, so the role is checked later.
-        let role = service.auth.authorize(&claims, Action::Edit, Resource::Document(&id)).await?;
-        let can_share = Action::Share.is_allowed_for(role);
-        let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
-        let known = service.auth.members.folders(meta.shared_folders.iter().collect()).await?;
-        let mut keeps_access = known.0.keys().eq(&moved.shared_folders);
-        // The document would inherit later, when its owner next changes the folder's settings.
-        if keeps_access && !can_share && service.auth.supports_links() {
-            let folders = service.auth.members.team().await?.folders;
-            keeps_access = folders.containing(&meta.folder) == folders.containing(&moved.folder);
-        }
-        if keeps_access {
-            let catalog = service.catalog.on_behalf_of(&claims);
-            meta = catalog.set_access(&meta, moved, &service.auth.revocations).await?;
-        } else if can_share {
-            meta = service.set_access(&meta, moved).await?;
-            let detail = format!("{} → {}/", meta.title, meta.folder);
-            service.auth.audit.record(&claims, AuditAction::Moved, Some(&id), detail).await;
-        } else {
-            return Err(cannot_change_access(&meta.title).into());
-        }
+
+    if folder_id.is_some() || folder.is_some() {
+        meta = move_document(&service, &claims, &meta, folder_id, &folder.unwrap_or_default()).await?;
     }
     if let Some(title) = title.filter(|title| *title != meta.title) {
-        meta = service.catalog.on_behalf_of(&claims).rename(meta, title).await?;
+        let located = service.auth.folders.locate(meta).await?;
+        meta = service.catalog.on_behalf_of(&claims).rename(located, title).await?;
     }
-    Ok(Json(meta))
+    Ok(Json(service.describe(&claims, meta).await?))
+}
+
+/// Moves a document to the folder with this id, or else to the caller's own folder with this path.
+async fn move_document(
+    service: &Service,
+    claims: &Claims,
+    meta: &Meta,
+    folder_id: Option<String>,
+    path: &str,
+) -> HttpResult<Meta> {
+    // The move fails if the permissions have changed since `meta` was read, so the role is checked later.
+    let role = service.auth.authorize(claims, Action::Edit, Resource::Document(&meta.id)).await?;
+    let ownerless = service.catalog.ownerless_sharing(&meta.workspace);
+    let plan = |tree: &mut FolderTree| {
+        let place = match &folder_id {
+            Some(id) => Place::from_request(claims, &meta.workspace, id),
+            None => tree.ensure_path(claims, (&meta.workspace, path), PathUse::Named, &ownerless)?,
+        };
+        // A member's role may have changed along with the folders.
+        let role = match claims.member() {
+            Some(_) => {
+                role_for_listed_document(claims, meta, tree).filter(|role| Action::Edit.is_allowed_for(*role))
+            }
+            None => Some(role),
+        };
+        tree.move_document(claims, role.ok_or_else(FolderError::no_access)?, meta, &place, &ownerless)
+    };
+    let (moved, _) = service.auth.folders.update(plan).await.map_err(CatalogError::from)?;
+    let moved = service.set_access(meta, moved, claims).await?;
+    service.keep_folder(&moved).await;
+    let detail = format!("{} → {}/", moved.title, moved.folder);
+    service.auth.audit.record(claims, AuditAction::Moved, Some(&meta.id), detail).await;
+    Ok(moved)
 }
 
 /// Deletes a document and returns 204. Connected clients are notified.

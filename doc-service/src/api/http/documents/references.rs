@@ -35,7 +35,7 @@ pub(crate) struct ReferencesQuery {
 pub(crate) async fn list(Reader(request, query): Reader<Paged<ReferencesQuery>>) -> HttpResult {
     request.record_opening().await;
     let DocumentRequest { service, claims, id, .. } = &request;
-    let links = LinkFinder { finder: &service.finder, claims, document: service.info(id).await? };
+    let links = LinkFinder::new(&service.finder, claims, service.info(id).await?).await?;
     let (page, query) = query.split();
     let page = page.within(id.as_str());
     let select = |found: Vec<Meta>| page.select_in_order("references", found, |meta| meta.id.to_string());
@@ -49,6 +49,10 @@ pub(crate) async fn list(Reader(request, query): Reader<Paged<ReferencesQuery>>)
         _ => return Err(HttpError::bad_request("`link` and `suggest` cannot be combined")),
     };
     let found = links.wiki_links(&found).await?.into_iter().zip(found);
-    let data = found.map(|(markdown, meta)| LinkedDocument { meta, markdown }).collect();
+    let mut data = Vec::new();
+    for (markdown, meta) in found {
+        let meta = if claims.link.is_some() { service.describe(claims, meta).await? } else { meta };
+        data.push(LinkedDocument { meta, markdown });
+    }
     Ok(Json(LinkedDocumentPage { data, next_cursor }).into_response())
 }

@@ -9,12 +9,11 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use shared::names::DocumentId;
 
 use crate::api::http::body::ReceivedBody;
 use crate::api::http::layers::conditions::WriteConditions;
 use crate::api::http::{ApiState, DocumentCaller, EmptyQuery, HttpError, HttpResult, RequestBody};
-use crate::auth::{AccessRole, Action, Claims, Resource};
+use crate::auth::{AccessRole, Action, AuthorizedDocument, Claims, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, WriteOp};
 use crate::replica::calls::{ApiCall, CallResponse};
@@ -31,7 +30,7 @@ pub struct DocumentRequest {
     /// The caller's identity and permissions.
     pub claims: Claims,
     /// The document.
-    pub id: DocumentId,
+    pub id: AuthorizedDocument,
     /// The caller's role for the document when it was last checked.
     pub role: AccessRole,
     /// The method, URL and headers.
@@ -81,6 +80,10 @@ action_extractor! {
     Manager, Action::Share
 }
 action_extractor! {
+    /// Authorizes [`Action::CreateLink`], and extracts the query.
+    LinkCreator, Action::CreateLink
+}
+action_extractor! {
     /// Authorizes [`Action::Delete`], and extracts the query.
     Deleter, Action::Delete
 }
@@ -89,7 +92,7 @@ impl DocumentRequest {
     async fn authorize(parts: &mut Parts, state: &ApiState, action: Action) -> HttpResult<DocumentRequest> {
         let DocumentCaller(service, claims, id, IgnoredAny) =
             DocumentCaller::from_request_parts(parts, state).await?;
-        let role = service.auth.authorize(&claims, action, Resource::Document(&id)).await?;
+        let (id, role) = service.auth.authorize_document(&claims, action, id).await?;
         let replicas = state.replicas.clone();
         Ok(DocumentRequest { replicas, service, claims, id, role, parts: parts.clone(), action })
     }

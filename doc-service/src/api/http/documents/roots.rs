@@ -12,13 +12,12 @@ use rustidocs_document::{DocumentKind, UpdateValidationError};
 use rustidocs_runtime::client::document::DocumentClient;
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
-use shared::names::DocumentId;
 
 use super::DocumentPath;
 use super::request::{Deleter, DocumentRequest, Reader};
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::Claims;
+use crate::auth::{AuthorizedDocument, Claims};
 use crate::room::save::initial_content::publish;
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
@@ -111,7 +110,7 @@ pub async fn remove(
 async fn read<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
-    id: &DocumentId,
+    id: &AuthorizedDocument,
     make: impl FnOnce(DocumentKind, &[u8]) -> Result<T, UpdateValidationError> + Send + 'static,
 ) -> Result<T, CatalogError> {
     let turn = service.acquire_work_permit(claims).await?;

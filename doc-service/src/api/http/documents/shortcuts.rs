@@ -14,10 +14,10 @@ use utoipa::ToSchema;
 use super::DocumentPath;
 use super::request::{DocumentRequest, Reader};
 use crate::api::http::{HttpError, HttpResult, RequestBody};
+use crate::auth::Action;
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
-use crate::service::with_initial_access;
-use crate::store::catalog::{Catalog, Meta, NewDocument};
+use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 use crate::store::export;
 use crate::store::redaction::without_deleted;
 use crate::store::search::marks::DocumentMark;
@@ -28,8 +28,9 @@ use crate::store::search::marks::DocumentMark;
 pub struct CopyDocumentRequest {
     /// The title of the copy. Defaults to the title of the original document.
     title: Option<String>,
-    /// The folder of the copy, or an empty string for no folder. Defaults to the original's folder.
-    folder: Option<String>,
+    /// The id of the copy's folder, or an empty string for none. Defaults to the original's folder if the
+    /// caller can add to it.
+    folder_id: Option<String>,
 }
 
 /// Stars a document for the caller.
@@ -82,16 +83,15 @@ pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResu
     let new: CopyDocumentRequest = request.receive_json(body).await?;
     let DocumentRequest { service, claims, id, .. } = request;
     let original = service.info(&id).await?;
-    let Meta { kind, title, workspace, folder, keep_deleted, line_endings, .. } = original.clone();
+    let Meta { kind, title, workspace, folder_id, keep_deleted, line_endings, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
-    let inherits = new.folder.is_some() || !original.shared_folders.is_empty();
-    let folder = new.folder.unwrap_or(folder);
-    let new =
-        NewDocument { kind, title, workspace, folder: Some(folder), keep_deleted, ..Default::default() };
-    let meta = Meta { line_endings, ..Catalog::build_meta(new)? };
-    let folders = service.folders_for(&meta).await?;
-    let meta = with_initial_access(&claims, meta, &folders, inherits)?;
+    let folders = service.auth.folders.tree_for(std::slice::from_ref(&original)).await?;
+    let can_add = Action::Edit.is_allowed_for(folders.role(&claims, &folder_id));
+    let folder_id = new.folder_id.or(can_add.then_some(folder_id));
+    let new = NewDocument { kind, title, workspace, folder_id, keep_deleted, ..Default::default() };
+    let meta =
+        service.with_initial_access(&claims, Meta { line_endings, ..Catalog::build_meta(new)? }).await?;
     let space = service.reserve_storage(&meta, original.stored_bytes.max(1) as usize).await?;
     let with_source = |content: EncodedDocument| {
         let update = without_deleted(content.kind, content.update, Redaction::Deletion)?;
@@ -111,7 +111,9 @@ pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResu
     // Finish creating the document even if the client disconnects.
     let made = task::spawn(async move {
         let _held = (turn, space);
-        versions::create(&service, &meta, content, LogId::START).await.map(|()| meta)
+        versions::create(&service, &meta, content, LogId::START).await?;
+        service.keep_folder(&meta).await;
+        Ok::<_, CatalogError>(meta)
     });
     Ok((StatusCode::CREATED, Json(made.await.map_err(HttpError::unavailable)??)))
 }

@@ -25,11 +25,11 @@ use super::request::{DocumentRequest, Editor};
 use super::upload::receive;
 use super::{DocumentPath, images};
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::folders::Folders;
-use crate::auth::{Action, Claims, Resource};
+use crate::auth::folders::PathUse;
+use crate::auth::{Action, AuthorizedDocument, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
-use crate::service::{Service, with_initial_access};
+use crate::service::Service;
 use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 use crate::store::comments::{Comments, Threads};
@@ -82,8 +82,8 @@ pub(crate) async fn paste(
     }
     if let Some(from) = from {
         let from = from.parse().map_err(HttpError::bad_request)?;
-        service.auth.authorize(&claims, Action::Read, Resource::Document(&from)).await?;
-        return copy_files(&service, &claims, [&service.info(&from).await?, &meta], &html).await.map(Json);
+        let (from, _) = service.auth.authorize_document(&claims, Action::Read, from).await?;
+        return copy_files(&service, &claims, &from, &meta, &html).await.map(Json);
     }
     let read = read(&service, &claims, move || process::read_clipboard(&html)).await?;
     let mut markdown = None;
@@ -99,7 +99,8 @@ pub(crate) async fn paste(
 async fn copy_files(
     service: &Service,
     claims: &Claims,
-    [from, to]: [&Meta; 2],
+    from: &AuthorizedDocument,
+    to: &Meta,
     body: &[u8],
 ) -> HttpResult<PasteResult> {
     if body.len() > COPIED_BYTES_MAX {
@@ -163,8 +164,6 @@ pub(crate) async fn create(
         ));
     }
     let mut metas = Vec::<Meta>::new();
-    let mut folders = Folders::default();
-    let mut has_read_folders = false;
     for Note { title, folder, line_endings, .. } in &read.notes {
         let new = NewDocument {
             kind: DocumentKind::Text.as_str().to_owned(),
@@ -175,19 +174,15 @@ pub(crate) async fn create(
             ..NewDocument::default()
         };
         let meta = Meta { line_endings: line_endings.clone(), ..Catalog::build_meta(new)? };
-        if !meta.folder.is_empty() && !std::mem::replace(&mut has_read_folders, true) {
-            folders = service.folders_for(&meta).await?;
-        }
-        // The archive's folders only have the names of shared ones by coincidence.
-        let meta = with_initial_access(claims, meta, &folders, false)?;
         // Links prefer documents with the same creation time.
         metas.push(Meta { created: metas.first().unwrap_or(&meta).created, ..meta });
     }
     // A text is stored twice, as the state and as the readable snapshot.
     let texts = read.notes.iter().map(|note| 2 * note.text.len() + image_bytes(note, &read));
     let bytes = texts.sum();
+    let charged_to = claims.member().unwrap_or_default().to_owned();
     let space = match metas.first() {
-        Some(meta) => service.reserve_storage(meta, bytes).await?,
+        Some(meta) => service.reserve_storage(&Meta { charged_to, ..meta.clone() }, bytes).await?,
         None => None,
     };
     let texts: Vec<_> = read.notes.iter_mut().map(|it| (take(&mut it.text), take(&mut it.threads))).collect();
@@ -195,6 +190,7 @@ pub(crate) async fn create(
     let encode =
         move || texts.into_iter().map(|(text, threads)| encode_text(&text, threads, weight_max)).collect();
     let wholes: Vec<_> = run_with_permit(service, claims, encode).await?;
+    service.set_initial_access(claims, &mut metas, PathUse::Imported).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
     // Finish creating the documents even if the client disconnects.
     let made = task::spawn(async move {

@@ -13,8 +13,7 @@ use shared::names::DocumentId;
 use super::DocumentPath;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult};
-use crate::auth::claims::TokenScope;
-use crate::auth::folders::Folders;
+use crate::auth::folders::FolderTree;
 use crate::auth::{AccessRole, Action, Claims};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
@@ -33,7 +32,7 @@ type TrashedDocumentPage = Page<TrashedDocument>;
     responses((status = 200, description = "The list of documents.", body = TrashedDocumentPage)))]
 pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TrashedDocumentPage>> {
     let _turn = service.acquire_work_permit(&claims).await?;
-    let folders = shared_folders(&service, &claims).await?;
+    let folders = service.auth.folders.tree().await?;
     let can_restore =
         |trashed: &TrashedDocument| Action::Delete.is_allowed_for(role(&service, &claims, trashed, &folders));
     Ok(Json(history(&service)?.trash_page(&query.page(), can_restore).await?))
@@ -51,7 +50,7 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
 pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<TrashStatus>> {
     let _permit = service.acquire_work_permit(&claims).await?;
     let trashed = last_deleted(&service, &claims, &id, Action::Read).await?;
-    let folders = service.auth.members.folders(trashed.shared_folders.iter().collect()).await?;
+    let folders = service.auth.folders.tree().await?;
     let can_restore = Action::Delete.is_allowed_for(role(&service, &claims, &trashed, &folders));
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
@@ -95,19 +94,11 @@ pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> Ht
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Returns the shared folders through which the caller can have access.
-async fn shared_folders(service: &Service, claims: &Claims) -> HttpResult<Folders> {
-    Ok(match claims.scope {
-        TokenScope::Workspace(_) => service.auth.members.team().await?.folders,
-        _ => Folders::default(),
-    })
-}
-
 fn role(
     service: &Service,
     claims: &Claims,
     trashed: &TrashedDocument,
-    folders: &Folders,
+    folders: &FolderTree,
 ) -> Option<AccessRole> {
     service.auth.role_for_deleted_document(claims, &restored_meta(trashed, 0).ok()?, folders)
 }
@@ -118,7 +109,7 @@ async fn last_deleted(
     id: &DocumentId,
     action: Action,
 ) -> HttpResult<TrashedDocument> {
-    let folders = shared_folders(service, claims).await?;
+    let folders = service.auth.folders.tree().await?;
     let is_allowed =
         |trashed: &TrashedDocument| action.is_allowed_for(role(service, claims, trashed, &folders));
     let found = history(service)?.list_trash(Some(id), is_allowed).await?.into_iter().next();

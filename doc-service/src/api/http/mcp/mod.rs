@@ -35,7 +35,7 @@ use super::Caller;
 use super::documents::text_files::run_with_permit;
 use super::operations::help::substitute_urls;
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::auth::Claims;
+use crate::auth::{Action, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::Problem;
 use crate::replica::calls::call::ApiTask;
@@ -155,9 +155,12 @@ impl Agent {
         }
         let (id, started_at) = (arguments.get("document").and_then(|id| id.as_str()?.parse().ok()), now_ms());
         let mut result = self.run(&tool.name, arguments).await?;
-        // The request has shown that the agent can read the document.
         if let Some(id) = id {
             result["url"] = self.url(&id).into();
+            let auth = &self.replicas.service().auth;
+            let authorized = auth.authorize_document(&self.claims, Action::Read, id).await;
+            // The tool has run, so its result is due even if the agent has just lost access.
+            let Ok((id, _)) = authorized else { return Ok(result.to_string()) };
             let visit = self.replicas.call(&id, ApiCall::new(&self.claims, None, ApiTask::Visit)?).await;
             if tool.name == "read_document" {
                 result["rich_text"] = visit?.into_json();
@@ -174,6 +177,7 @@ impl Agent {
     async fn run(&self, tool: &str, mut arguments: JsonObject) -> Result<Value, Failure> {
         let document = match tool {
             "search" => return self.search(arguments).await,
+            "list_folders" => return self.request(Method::GET, "/folders".into(), arguments).await,
             "create_document" => {
                 let mut created = self.request(Method::POST, "/documents".into(), arguments).await?;
                 self.add_url(&mut created);

@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 use super::openapi::description;
 
 /// The reads that return arrays of objects without being lists. Each describes one thing.
-const REPORTS: [&str; 2] = ["/cluster", "/changes"];
+const REPORTS: [&str; 3] = ["/sharing", "/cluster", "/changes"];
 
 /// The names of fields that hold a time, in addition to those that end in `_at` or `_time`.
 const TIME_FIELDS: [&str; 7] = ["created", "deleted", "expires", "last_backup", "modified", "since", "time"];

@@ -32,6 +32,7 @@ fn constants_are_up_to_date() {
         ("COMMENT_CHARS_MAX", json!(rustidocs_editor::comments::COMMENT_CHARS_MAX)),
         ("DELIMITED_EXTENSIONS", json!(extensions::DELIMITED)),
         ("ENCODINGS", json!(rustidocs_files::text::ENCODINGS)),
+        ("ERASED_NAME", json!(rustidocs_document::users::member::ERASED_NAME)),
         ("FILE_BYTES_MAX", json!(limits::FILE_BYTES_MAX)),
         ("FORMULA_BYTES_MAX", json!(limits::FORMULA_BYTES_MAX)),
         ("IMPORT_EXTENSIONS", json!(extensions::all())),

@@ -56,7 +56,7 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
             let (id, by, title, document, role) =
                 ("session".into(), Author::default(), String::new(), None, None);
             let kind = InboxKind::SessionEnding;
-            items.push(InboxItem { id, time: end * 1_000, kind, by, title, document, role });
+            items.push(InboxItem { id, time: end * 1_000, kind, by, title, document, folder: None, role });
         }
     }
     Ok(Json(query.page().select_by_key("inbox", items, |item| (Reverse(item.time), item.id.clone()))?))
@@ -101,8 +101,7 @@ pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpR
         return Err(HttpError::conflict("the document has changed since the request: share it directly"));
     }
     let add = |mut sharing: Sharing| {
-        let known = sharing.people.entry(user.clone()).or_insert(role);
-        *known = role.max(*known);
+        sharing.grant(&user, role);
         sharing
     };
     share_document(&service, &claims, &id, add).await?;
@@ -126,24 +125,32 @@ pub async fn request_access(
     member(&claims)?;
     let role = Some(body?.role.min(claims.role).min(AccessRole::Write));
     let team = service.auth.members.team().await?;
+    let folders = service.auth.folders.tree().await?;
     if let MetaLookup::Document(meta) = service.catalog.find(&id).await?
-        && let meta = service.auth.revocations.restrict(meta)
+        && let meta = folders.locate(service.auth.revocations.restrict(meta))
         && meta.workspace == DEFAULT_WORKSPACE
-        && role_for_listed_document(&claims, &meta, &team.folders) < role
+        && role_for_listed_document(&claims, &meta, &folders) < role
     {
         let mut recipients = Vec::new();
         for member in team.accounts.values().map(|it| &it.member).filter(|it| it.has_access()) {
-            let own =
-                role_for_listed_document(&Claims::unrestricted().with_member(member), &meta, &team.folders);
-            recipients.extend(Action::Share.is_allowed_for(own).then_some((
-                member,
-                InboxKind::AccessRequest,
-                role,
-            )));
+            let own = role_for_listed_document(&Claims::unrestricted().with_member(member), &meta, &folders);
+            recipients.extend(
+                (Action::Share.is_allowed_for(own) || member.role == AccessRole::Admin).then_some((
+                    member,
+                    InboxKind::AccessRequest,
+                    role,
+                )),
+            );
         }
         let owner = recipients.iter().find(|(member, ..)| member.id == meta.sharing.owner).copied();
-        let event =
-            Event { claims: &claims, guest_name: None, document: Some(&id), title: &meta.title, text: "" };
+        let event = Event {
+            claims: &claims,
+            guest_name: None,
+            document: Some(&id),
+            folder: None,
+            title: &meta.title,
+            text: "",
+        };
         service.notify(event, owner.map_or(recipients, |owner| vec![owner])).await;
         service.auth.audit.record(&claims, AuditAction::RequestedAccess, Some(&id), &meta.title).await;
     }

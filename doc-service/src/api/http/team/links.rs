@@ -19,7 +19,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::all_links::rules;
 use super::members::check_name;
 use crate::api::http::documents::DocumentPath;
-use crate::api::http::documents::request::{DocumentRequest, Manager};
+use crate::api::http::documents::request::{DocumentRequest, LinkCreator, Manager};
 use crate::api::http::patch;
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
@@ -226,7 +226,7 @@ async fn has_suspended_creator(service: &Service, links: &[ShareLink], link: &Sh
 #[utoipa::path(post, path = "/documents/{id}/links", tag = "sharing", operation_id = "create_link", params(DocumentPath),
     request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
 pub async fn create(
-    Manager(mut request, _): Manager,
+    LinkCreator(mut request, _): LinkCreator,
     body: RequestBody,
 ) -> HttpResult<(StatusCode, Json<CreateLinkResponse>)> {
     require_links(&request.service)?;
@@ -250,7 +250,7 @@ pub async fn create(
     let detail = format!("{title}: {}", describe(&link));
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
-    let (scope, link_id) = (TokenScope::Document(id.clone()), Some(link.id.clone()));
+    let (scope, link_id) = (TokenScope::Document((*id).clone()), Some(link.id.clone()));
     let token = service.auth.sign(&Claims {
         scope,
         role,
@@ -276,7 +276,7 @@ pub async fn create(
     params(DocumentPath, LinkPath),
     request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = LinkResponse)))]
 pub async fn change(
-    Manager(mut request, _): Manager,
+    LinkCreator(mut request, _): LinkCreator,
     path: PathParam<LinkPath>,
     body: RequestBody,
 ) -> HttpResult<Json<LinkResponse>> {

@@ -16,6 +16,7 @@ use crate::api::http::patch::{self, PatchBody};
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
+use crate::auth::folders::FolderTree;
 use crate::auth::members::{Account, MemberCredential, MemberError, Team};
 use crate::auth::{AccessRole, Action, Claims, Resource, address};
 use crate::runtime::announce::PermissionChange;
@@ -262,9 +263,6 @@ pub async fn remove(
         let account = team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?;
         account.remove();
         let name = account.member.name.clone();
-        for sharing in team.folders.0.values_mut().map(|it| &mut it.sharing).filter(|it| it.owner == id) {
-            new_owner.iter().for_each(|owner| sharing.transfer_to(owner));
-        }
         match new_owner.as_ref().map(|owner| team.account(owner)).transpose() {
             Ok(Some(owner)) => Ok(format!("{name} (new owner: {})", owner.member.name)),
             Ok(None) => Ok(name),
@@ -279,6 +277,11 @@ pub async fn remove(
     service.auth.audit.record(&claims, AuditAction::RemovedMember, None, detail).await;
     service.catalog.webhooks.remove_added_by(&id).await?;
     if let Some(new_owner) = new_owner {
+        let hand_over = |tree: &mut FolderTree| {
+            tree.hand_over(&id, &new_owner);
+            Ok(())
+        };
+        service.change_folder_access(hand_over).await?;
         let transfer = |meta: &mut Meta| {
             meta.charged_to.clear();
             if meta.sharing.owner == id {
@@ -287,6 +290,27 @@ pub async fn remove(
         };
         service.change_documents_of(&id, transfer).await?;
     }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Erases a removed member's name, email address and link to the identity provider from the member list, and
+/// their name from comments. Repeat the request if it fails.
+///
+/// # Errors
+///
+/// Fails if the caller is not an administrator, or the member has not been removed.
+#[utoipa::path(delete, path = "/members/{id}/personal-data", tag = "team", operation_id = "erase_member",
+    params(MemberPath), responses((status = 204, description = "The member's data was erased.")))]
+pub async fn erase(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
+    let Path(id) = id?;
+    require_admin_not_self(&service, &claims, &id).await?;
+    service
+        .auth
+        .members
+        .update(|team| team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?.erase())
+        .await?;
+    service.erase_from_comments(&id).await?;
+    service.auth.audit.record(&claims, AuditAction::ErasedMember, None, "").await;
     Ok(StatusCode::NO_CONTENT)
 }
 

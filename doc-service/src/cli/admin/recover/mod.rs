@@ -185,11 +185,14 @@ async fn repair_documents(
     for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
         for meta in catalog.find_existing(ids).await? {
             // A client uploaded this document before the data loss was recorded.
-            if is_lost(&meta.id) && meta.sharing == Sharing::open() {
-                catalog.set(&meta.id, &[("sharing", &Sharing::default().to_json())]).await?;
+            if is_lost(&meta.id) && meta.sharing.is_ownerless_default() {
+                catalog
+                    .set(&meta.id, &[("sharing", &Sharing::default().to_json()), ("folder_id", "")])
+                    .await?;
             }
             if stale_slots.contains(Slot::for_key(meta.id.meta_key().as_bytes())) {
                 catalog.set(&meta.id, &[(QUARANTINED_FIELD, "1")]).await?;
+                catalog.record_metadata_change(&meta).await?;
                 println!("Possibly outdated document: {}", meta.id);
             }
             catalog.upsert_listing(&meta.id, &meta.workspace, meta.modified).await?;
