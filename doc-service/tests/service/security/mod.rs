@@ -16,5 +16,7 @@ mod permissions;
 mod personal_tokens;
 mod races;
 mod rejections;
+mod sharing_model;
+mod sharing_rules;
 mod single_sign_on;
 mod tls;
