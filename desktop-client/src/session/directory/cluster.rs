@@ -2,7 +2,7 @@
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{Meta, MetaLookup, Search};
+use rustidocs_document::catalog::{Meta, MetaLookup, Search, Sharing};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng::random_id;
@@ -49,7 +49,9 @@ impl ClusterDirectory {
         let id = id.map_err(|_| DirectoryError::Rejected(tr("Couldn’t create the document.").into()))?;
         with_timeout(DIRECTORY_DEADLINE, async {
             let catalog = self.catalog().await?;
-            let meta = Meta { kind, title: title.to_owned(), ..Meta::default_for(&id, now_ms()) };
+            // Like anything that is created over Redis, it is not shared with members.
+            let sharing = Sharing::for_applications();
+            let meta = Meta { kind, title: title.to_owned(), sharing, ..Meta::default_for(&id, now_ms()) };
             if catalog.create(&meta, Vec::new()).await? {
                 return Ok((id.clone(), kind));
             }
