@@ -260,7 +260,7 @@ impl<'a> Team<'a> {
                     grants: self.grants(&view["sharing"]),
                     is_restricted: view["restricted"] == true,
                 };
-                actual.items.insert(key_of(&entry["id"]), item.in_effect());
+                actual.items.insert(key_of(&entry["id"]), item);
                 actual.members.insert(key_of(&entry["id"]), self.member_roles(&view["members"]));
             }
         }
@@ -316,9 +316,7 @@ struct Observation {
 /// Returns the model after an order of the requests that explains which succeeded, and the actual state.
 fn find_serial_order(model: &Model, outcomes: &[(Request, bool)], actual: &Observation) -> Option<Model> {
     if outcomes.is_empty() {
-        let items: BTreeMap<Key, Item> =
-            model.items.iter().map(|(&key, item)| (key, item.in_effect())).collect();
-        return (items == actual.items && model.group == actual.group).then(|| model.clone());
+        return (model.items == actual.items && model.group == actual.group).then(|| model.clone());
     }
     (0..outcomes.len()).find_map(|first| {
         let mut rest = outcomes.to_vec();

@@ -121,14 +121,7 @@ pub(super) struct Item {
 }
 
 impl Item {
-    /// Returns the settings without a grant to the owner, which has no effect while they own the item.
-    pub(super) fn in_effect(&self) -> Item {
-        let mut item = self.clone();
-        item.drop_owners_grant();
-        item
-    }
-
-    /// Changing an item's settings drops such a grant, but moving the item does not.
+    /// Changing an item's settings drops a grant to its owner. Moving a folder above it does not.
     fn drop_owners_grant(&mut self) {
         if let Some(owner) = self.owner {
             self.grants.remove(&Grantee::Member(owner));
@@ -354,6 +347,9 @@ impl Model {
         };
         if is_allowed {
             self.relocate(key, parent, owner);
+            if kind == Kind::Document {
+                self.item_mut(key).drop_owners_grant();
+            }
             if owner != previous {
                 self.keep_restricted_folders(caller, key);
             }

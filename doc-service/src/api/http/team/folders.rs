@@ -322,9 +322,8 @@ fn share(
 /// Returns a folder's owner and its own grants, and whether it is restricted.
 fn own_settings(tree: &FolderTree, id: &str) -> Result<(Sharing, bool), CatalogError> {
     let folder = tree.get(id).ok_or_else(FolderError::no_access)?;
-    let mut sharing = folder.grants.clone();
-    sharing.transfer_to(tree.root(&folder.parent).member().unwrap_or_default());
-    Ok((sharing, folder.is_restricted))
+    let owner = tree.root(&folder.parent).member().unwrap_or_default().to_owned();
+    Ok((Sharing { owner, ..folder.grants.clone() }, folder.is_restricted))
 }
 
 fn describe(tree: &FolderTree, claims: &Claims, id: &str) -> HttpResult<Json<Folder>> {
