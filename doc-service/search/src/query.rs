@@ -2,7 +2,8 @@
 //!
 //! All functions fail if the index cannot be read.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;
 
 use tantivy::postings::Postings;
@@ -121,7 +122,8 @@ impl SearchIndex {
         start: Recency,
         limit: usize,
     ) -> Result<Vec<(Recency, String)>> {
-        let mut hits = self.filter(filter)?;
+        let mut hits =
+            if query.is_empty() { self.filter_newest(filter, start, limit)? } else { self.filter(filter)? };
         if !query.is_empty() {
             let in_title =
                 self.search(hits.clone(), TITLE, query.split_whitespace().map(truncate).collect())?;
@@ -167,23 +169,65 @@ impl SearchIndex {
 
     fn filter(&self, filter: &[Vec<String>]) -> Result<Vec<Hit>> {
         let mut hits = Vec::new();
-        for (at, segment) in self.segments.iter().enumerate() {
-            let mut matching: Option<Vec<u32>> = None;
-            for group in filter {
-                let mut tagged = Vec::new();
-                for tag in group.iter().take_while(|_| matching.as_ref().is_none_or(|it| !it.is_empty())) {
-                    tagged.extend(segment.postings(&Term::from_field_text(TAG, tag))?);
-                }
-                tagged.sort();
-                tagged.dedup();
-                tagged.retain(|number| matching.as_ref().is_none_or(|it| it.binary_search(number).is_ok()));
-                matching = Some(tagged);
-            }
-            let numbers = matching.unwrap_or_else(|| (0..segment.reader.max_doc()).collect()).into_iter();
-            let live = numbers.filter(|number| segment.is_live(*number));
-            hits.extend(live.map(|number| Hit { segment: at, number, score: 0.0 }));
+        for at in 0..self.segments.len() {
+            hits.extend(self.filter_segment(at, filter)?);
         }
         Ok(hits)
+    }
+
+    /// Like [`Self::filter`], but skips the segments that cannot contain any of the `limit` newest matches
+    /// from `start` on.
+    fn filter_newest(&self, filter: &[Vec<String>], start: Recency, limit: usize) -> Result<Vec<Hit>> {
+        let times = |at: usize| &self.segments[at].columns[TIME];
+        let mut order =
+            Vec::from_iter((0..self.segments.len()).filter(|at| times(*at).min_value() <= start.time));
+        order.sort_by_key(|at| Reverse(times(*at).max_value()));
+
+        let mut hits = Vec::new();
+        // The times of the newest matches so far, oldest on top.
+        let mut newest = BinaryHeap::new();
+        for at in order {
+            let is_too_old = |time: u64, newest: &BinaryHeap<Reverse<u64>>| {
+                newest.len() >= limit && newest.peek().is_some_and(|Reverse(oldest)| time < *oldest)
+            };
+            if is_too_old(times(at).max_value(), &newest) {
+                break;
+            }
+            // Later entries tend to be newer, and then rule out the earlier ones.
+            for hit in self.filter_segment(at, filter)?.into_iter().rev() {
+                let time = self.segments[at].column(TIME, hit.number);
+                if time > start.time || is_too_old(time, &newest) {
+                    continue;
+                }
+                hits.push(hit);
+                // An entry with the same time as `start` may come before it.
+                if time < start.time {
+                    newest.push(Reverse(time));
+                }
+                if newest.len() > limit {
+                    newest.pop();
+                }
+            }
+        }
+        Ok(hits)
+    }
+
+    fn filter_segment(&self, at: usize, filter: &[Vec<String>]) -> Result<Vec<Hit>> {
+        let segment = &self.segments[at];
+        let mut matching: Option<Vec<u32>> = None;
+        for group in filter {
+            let mut tagged = Vec::new();
+            for tag in group.iter().take_while(|_| matching.as_ref().is_none_or(|it| !it.is_empty())) {
+                tagged.extend(segment.postings(&Term::from_field_text(TAG, tag))?);
+            }
+            tagged.sort();
+            tagged.dedup();
+            tagged.retain(|number| matching.as_ref().is_none_or(|it| it.binary_search(number).is_ok()));
+            matching = Some(tagged);
+        }
+        let numbers = matching.unwrap_or_else(|| (0..segment.reader.max_doc()).collect()).into_iter();
+        let live = numbers.filter(|number| segment.is_live(*number));
+        Ok(live.map(|number| Hit { segment: at, number, score: 0.0 }).collect())
     }
 
     /// Keeps the hits that have a term for each prefix, and scores them with BM25. tantivy's own queries do

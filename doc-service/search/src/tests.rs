@@ -103,3 +103,27 @@ fn damaged_index_is_discarded() {
     }
     fs::remove_dir_all(path.parent().unwrap()).unwrap();
 }
+
+#[test]
+fn limited_list_is_the_start_of_the_full_list() {
+    // The segments overlap in time, and many entries have the same time.
+    let mut index = SearchIndex::open(None, 1).unwrap();
+    for number in 0..120 {
+        let attributes =
+            Attributes { time: number / 10 + number * 7 % 4, version: number, ..Attributes::default() };
+        let entry = Entry { attributes, tags: vec![format!("third:{}", number % 3)], ..Entry::default() };
+        index.set(&number.to_string(), Some(entry)).unwrap();
+        if number % 17 == 0 {
+            index.commit().unwrap();
+        }
+    }
+    let filter = [vec!["third:0".to_owned(), "third:2".to_owned()]];
+    let all = index.find_from(&filter, "", Recency::NEWEST, usize::MAX).unwrap();
+    assert_eq!(all.len(), 80);
+    for (position, (start, _)) in all.iter().enumerate() {
+        for limit in [1, 2, 9] {
+            let expected = &all[position..all.len().min(position + limit)];
+            assert_eq!(index.find_from(&filter, "", *start, limit).unwrap(), expected);
+        }
+    }
+}

@@ -49,17 +49,18 @@ impl Inheritance<'_> {
 impl FolderTree {
     /// Returns the access that a place gives to everything in it.
     pub fn inheritance(&self, place: &Place) -> Inheritance<'_> {
-        let root = self.root(place);
-        let mut folders = Vec::new();
-        let mut is_restricted = false;
-        for (id, folder) in self.lineage(place.folder_id().unwrap_or_default()) {
-            folders.push((id, folder));
-            if folder.is_restricted {
-                is_restricted = true;
-                break;
-            }
+        let mut folders = Vec::from_iter(self.lineage(place.folder_id().unwrap_or_default()));
+        let root = match place {
+            Place::Folder(_) => Place::above(folders.last().map(|(_, top)| *top)),
+            root => root.clone(),
+        };
+        let restricted = folders.iter().position(|(_, folder)| folder.is_restricted);
+        folders.truncate(restricted.map_or(usize::MAX, |index| index + 1));
+        Inheritance {
+            includes_administrators: root.member().is_none() && restricted.is_none(),
+            root,
+            folders,
         }
-        Inheritance { includes_administrators: root.member().is_none() && !is_restricted, root, folders }
     }
 
     /// Returns the access that a document inherits.

@@ -81,6 +81,12 @@ impl Place {
         if let Place::Private(id) = self { Some(id) } else { None }
     }
 
+    /// Returns the root above the last folder of a [lineage](FolderTree::lineage).
+    pub(super) fn above(top: Option<&StoredFolder>) -> Place {
+        let parent = top.map(|top| &top.parent).filter(|parent| parent.folder_id().is_none());
+        parent.cloned().unwrap_or_else(Place::default_team)
+    }
+
     pub(super) fn default_team() -> Place {
         Place::Team(DEFAULT_WORKSPACE.to_owned())
     }
@@ -186,8 +192,7 @@ impl FolderTree {
     /// Returns the root above a place. A folder whose record or parent is lost belongs to the team.
     pub fn root(&self, place: &Place) -> Place {
         let Place::Folder(id) = place else { return place.clone() };
-        let parent = self.lineage(id).last().map(|(_, top)| &top.parent);
-        parent.filter(|parent| parent.folder_id().is_none()).cloned().unwrap_or_else(Place::default_team)
+        Place::above(self.lineage(id).last().map(|(_, top)| top))
     }
 
     /// Returns the workspace whose documents a place can contain.
@@ -200,9 +205,7 @@ impl FolderTree {
 
     /// Returns a folder's path, such as `Projects/2026`.
     pub fn path(&self, id: &str) -> String {
-        let mut names = Vec::from_iter(self.lineage(id).map(|(_, folder)| folder.name.as_str()));
-        names.reverse();
-        names.join("/")
+        join_names(&Vec::from_iter(self.lineage(id)))
     }
 
     /// Fills in the path and the owner that a document has from its folder. It stays on the same budget.
@@ -210,11 +213,12 @@ impl FolderTree {
         if meta.folder_id.is_empty() {
             return meta;
         }
-        let root = self.root(&Place::containing(&meta));
+        let lineage = Vec::from_iter(self.lineage(&meta.folder_id));
+        let root = Place::above(lineage.last().map(|(_, top)| *top));
         let owner = root.member().unwrap_or_default();
         meta.charged_to = meta.budget_holder().filter(|holder| *holder != owner).unwrap_or_default().into();
         meta.sharing.owner = owner.to_owned();
-        meta.folder = self.path(&meta.folder_id);
+        meta.folder = join_names(&lineage);
         meta
     }
 
@@ -247,4 +251,8 @@ impl FolderTree {
     pub(super) fn entry(&self, id: &str) -> Option<(&str, &StoredFolder)> {
         self.folders.get_key_value(id).map(|(id, folder)| (id.as_str(), folder.as_ref()))
     }
+}
+
+fn join_names(lineage: &[(&str, &StoredFolder)]) -> String {
+    Vec::from_iter(lineage.iter().rev().map(|(_, folder)| folder.name.as_str())).join("/")
 }
