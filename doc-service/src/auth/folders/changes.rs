@@ -342,8 +342,13 @@ impl FolderTree {
         let may_move = if before.root == after.root {
             keeps_access || Action::Share.is_allowed_for(role)
         } else {
-            Action::Share.is_allowed_for(claims.cap_role(before.granted_role(claims)))
-                && can_give_away(claims, &before.root)
+            // A manager of the document alone must not take it out of the team's folder.
+            let deciding_role = if claims.is_global_admin() {
+                Some(role)
+            } else {
+                claims.cap_role(before.granted_role(claims))
+            };
+            Action::Share.is_allowed_for(deciding_role) && can_give_away(claims, &before.root)
         };
         if may_move { Ok(new) } else { Err(cannot_change_access(&meta.title)) }
     }

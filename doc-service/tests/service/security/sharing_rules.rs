@@ -271,7 +271,7 @@ impl Model {
         let is_trusted = [ADMINISTRATOR, Caller::Operator].contains(&caller);
         let deciding = match (item.owner, item.kind, item.parent) {
             (None, Kind::Folder, _) => key,
-            (None, Kind::Document, Some(folder)) => folder,
+            (None, Kind::Document, Some(folder)) if !is_trusted => folder,
             _ if is_trusted || item.owner.map(Caller::Member) == Some(caller) => key,
             _ => return false,
         };

@@ -130,6 +130,7 @@ pub async fn preview(
     let tree = service.auth.folders.tree().await?;
     let old = tree.locate(service.info(&id).await?);
     let new = match body?.0 {
+        PlannedChange::MoveTo(folder) if folder == old.folder_id => old.clone(),
         PlannedChange::MoveTo(folder) => {
             let place = Place::from_request(&claims, &old.workspace, &folder);
             let ownerless = service.catalog.ownerless_sharing(&old.workspace);
