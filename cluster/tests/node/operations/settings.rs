@@ -452,6 +452,8 @@ fn log_is_rewritten_when_it_reaches_the_growth_threshold() {
         let server = TestServer::start(options.as_flattened());
         let mut client = server.connect();
         client.call_all(&vec![["SET", "k", &"x".repeat(100)]; 3_000]);
+        // The node replies before it writes to the log.
+        assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
         server
     };
     let server = grown("100");
