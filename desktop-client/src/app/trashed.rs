@@ -55,7 +55,9 @@ impl App {
             page.set_child(gtk::Widget::NONE);
             page.set_child(Some(&vbox(12, &[&ask, &self.admin_access_button(id, member, root, sender)])));
         }
-        let (api, name, sender) = (self.session.api(), document_path(id.as_str()), sender.clone());
+        let api = self.session.api();
+        let name = document_path(id.as_str());
+        let sender = sender.clone();
         let weak = page.downgrade();
         ask.connect_clicked(move |_| {
             let (api, name, page) = (api.clone(), name.clone(), weak.upgrade());
@@ -88,7 +90,9 @@ impl App {
                 "This adds you as a manager. The owner can see that, and it is recorded in the audit log.",
             );
             let answer = dialogs::confirm(&root, [label, hint, tr("Continue")]);
-            let (api, path, change) = (api.clone(), path.clone(), change.clone());
+            let api = api.clone();
+            let path = path.clone();
+            let change = change.clone();
             let input = sender.input_sender().clone();
             run_after_prompt(answer, &sender, async move |()| {
                 let meta: Meta = api.call(Method::PATCH, &path, change).await?;

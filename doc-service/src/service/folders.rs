@@ -25,7 +25,7 @@ const MIGRATED_KEY: &str = "docs:folders-migrated";
 /// Delay before retrying a failed migration.
 const MIGRATION_RETRY_DELAY: Duration = Duration::from_secs(5);
 
-/// How long the record of a deleted folder is kept, in seconds. A document that is restored later than that
+/// Retention period for the record of a deleted folder, in seconds. A document that is restored after that
 /// is only accessible to administrators.
 const DELETED_KEPT_SECS: u64 = 400 * 86_400;
 

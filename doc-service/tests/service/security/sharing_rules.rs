@@ -360,7 +360,7 @@ impl Model {
         is_allowed
     }
 
-    /// Whoever hands a folder over remains a manager of the restricted folders in it.
+    /// Keeps the caller as a manager of the restricted subfolders after a change of owner.
     fn keep_restricted_folders(&mut self, caller: Caller, item: Key) {
         for key in self.subtree(item) {
             if self.items[&key].is_restricted {

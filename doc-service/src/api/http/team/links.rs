@@ -250,7 +250,8 @@ pub async fn create(
     let detail = format!("{title}: {}", describe(&link));
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
-    let (scope, link_id) = (TokenScope::Document((*id).clone()), Some(link.id.clone()));
+    let scope = TokenScope::Document((*id).clone());
+    let link_id = Some(link.id.clone());
     let token = service.auth.sign(&Claims {
         scope,
         role,
