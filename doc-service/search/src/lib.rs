@@ -26,6 +26,7 @@ mod words;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 pub use query::Recency;
 pub use tantivy::TantivyError as Error;
@@ -99,6 +100,8 @@ struct Segment {
     ids: StoreReader,
     /// One column for each of [`ATTRIBUTES`].
     columns: Vec<Column<u64>>,
+    /// The time and number of each entry, oldest first. Built when a list first needs it.
+    by_time: OnceLock<Vec<(u64, u32)>>,
     /// The entries that were replaced or removed since the last commit.
     hidden: BTreeSet<u32>,
 }
@@ -263,7 +266,13 @@ fn read_segments(index: &Index) -> Result<Vec<Segment>> {
     let read = |segment| {
         let reader = SegmentReader::open(segment)?;
         let columns = ATTRIBUTES.iter().map(|name| reader.fast_fields().u64(name)).collect::<Result<_>>()?;
-        Ok(Segment { ids: reader.get_store_reader(1)?, reader, columns, hidden: BTreeSet::new() })
+        Ok(Segment {
+            ids: reader.get_store_reader(1)?,
+            reader,
+            columns,
+            by_time: OnceLock::new(),
+            hidden: BTreeSet::new(),
+        })
     };
     index.searchable_segments()?.iter().map(read).collect()
 }

@@ -169,8 +169,10 @@ impl SearchIndex {
 
     fn filter(&self, filter: &[Vec<String>]) -> Result<Vec<Hit>> {
         let mut hits = Vec::new();
-        for at in 0..self.segments.len() {
-            hits.extend(self.filter_segment(at, filter)?);
+        for (at, segment) in self.segments.iter().enumerate() {
+            let matching = (0..).zip(segment.matches(filter)?).filter(|(_, is_match)| *is_match);
+            let live = matching.filter(|(number, _)| segment.is_live(*number));
+            hits.extend(live.map(|(number, _)| Hit { segment: at, number, score: 0.0 }));
         }
         Ok(hits)
     }
@@ -193,13 +195,18 @@ impl SearchIndex {
             if is_too_old(times(at).max_value(), &newest) {
                 break;
             }
-            // Later entries tend to be newer, and then rule out the earlier ones.
-            for hit in self.filter_segment(at, filter)?.into_iter().rev() {
-                let time = self.segments[at].column(TIME, hit.number);
-                if time > start.time || is_too_old(time, &newest) {
+            let segment = &self.segments[at];
+            let is_match = segment.matches(filter)?;
+            let by_time = segment.by_time();
+            let end = by_time.partition_point(|(time, _)| *time <= start.time);
+            for &(time, number) in by_time[..end].iter().rev() {
+                if is_too_old(time, &newest) {
+                    break;
+                }
+                if !is_match[number as usize] || !segment.is_live(number) {
                     continue;
                 }
-                hits.push(hit);
+                hits.push(Hit { segment: at, number, score: 0.0 });
                 // An entry with the same time as `start` may come before it.
                 if time < start.time {
                     newest.push(Reverse(time));
@@ -210,24 +217,6 @@ impl SearchIndex {
             }
         }
         Ok(hits)
-    }
-
-    fn filter_segment(&self, at: usize, filter: &[Vec<String>]) -> Result<Vec<Hit>> {
-        let segment = &self.segments[at];
-        let mut matching: Option<Vec<u32>> = None;
-        for group in filter {
-            let mut tagged = Vec::new();
-            for tag in group.iter().take_while(|_| matching.as_ref().is_none_or(|it| !it.is_empty())) {
-                tagged.extend(segment.postings(&Term::from_field_text(TAG, tag))?);
-            }
-            tagged.sort();
-            tagged.dedup();
-            tagged.retain(|number| matching.as_ref().is_none_or(|it| it.binary_search(number).is_ok()));
-            matching = Some(tagged);
-        }
-        let numbers = matching.unwrap_or_else(|| (0..segment.reader.max_doc()).collect()).into_iter();
-        let live = numbers.filter(|number| segment.is_live(*number));
-        Ok(live.map(|number| Hit { segment: at, number, score: 0.0 }).collect())
     }
 
     /// Keeps the hits that have a term for each prefix, and scores them with BM25. tantivy's own queries do
@@ -278,6 +267,44 @@ impl Segment {
             }
         }
         Ok(numbers.into_iter())
+    }
+
+    /// Returns a flag for each entry, including outdated ones, that is set if it matches a filter.
+    fn matches(&self, filter: &[Vec<String>]) -> Result<Vec<bool>> {
+        let index = self.reader.inverted_index(TAG)?;
+        let mut matching = vec![true; self.reader.max_doc() as usize];
+        for group in filter {
+            let mut tagged = vec![false; matching.len()];
+            for tag in group {
+                let term = Term::from_field_text(TAG, tag);
+                let Some(mut blocks) = index.read_block_postings(&term, IndexRecordOption::Basic)? else {
+                    continue;
+                };
+                while !blocks.docs().is_empty() {
+                    for &number in blocks.docs() {
+                        let flags = tagged.get_mut(number as usize).zip(matching.get(number as usize));
+                        if let Some((is_tagged, has_matched)) = flags {
+                            *is_tagged = *has_matched;
+                        }
+                    }
+                    blocks.advance();
+                }
+            }
+            matching = tagged;
+            if !matching.contains(&true) {
+                break;
+            }
+        }
+        Ok(matching)
+    }
+
+    fn by_time(&self) -> &[(u64, u32)] {
+        self.by_time.get_or_init(|| {
+            let numbers = 0..self.reader.max_doc();
+            let mut entries = Vec::from_iter(numbers.map(|number| (self.column(TIME, number), number)));
+            entries.sort_unstable();
+            entries
+        })
     }
 
     fn column(&self, column: usize, number: u32) -> u64 {
