@@ -95,12 +95,15 @@ impl ServiceDirectory {
         let answer = self.exchange(Method::POST, DOCUMENTS, Some(&wanted), DIRECTORY_DEADLINE).await?;
         if let (StatusCode::CONFLICT | StatusCode::FORBIDDEN, Some(id)) = (answer.0, id) {
             // A viewer cannot create documents, but can open an existing one.
-            match self.kind(&id).await? {
-                Some(kind) => return Ok((id, kind)),
-                None if answer.0 == StatusCode::FORBIDDEN => {}
+            let path = document_path(id.as_str());
+            match self.exchange(Method::GET, &path, None, DIRECTORY_DEADLINE).await? {
+                (StatusCode::NOT_FOUND, _) if answer.0 == StatusCode::FORBIDDEN => {}
                 // The document existed a moment ago. Without its kind it cannot be opened, so the caller has
                 // to try again.
-                None => return Err(DirectoryError::Unreachable),
+                (status, _) if status == StatusCode::NOT_FOUND || status.is_server_error() => {
+                    return Err(DirectoryError::Unreachable);
+                }
+                existing => return Ok((id, parse_entry(existing)?.kind)),
             }
         }
         parse_entry(answer).map(|entry| (entry.id, entry.kind))
@@ -278,5 +281,11 @@ mod tests {
         for status in ["404 Not Found", "503 Service Unavailable"] {
             assert_eq!(create_with_conflict(status, ""), Err(DirectoryError::Unreachable));
         }
+    }
+
+    #[test]
+    fn private_document_of_another_member_is_not_mistaken_for_an_outage() {
+        let outcome = create_with_conflict("403 Forbidden", "");
+        assert!(matches!(outcome, Err(DirectoryError::AccessDenied(_))), "{outcome:?}");
     }
 }
