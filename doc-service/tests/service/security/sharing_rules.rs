@@ -341,7 +341,16 @@ impl Model {
         };
         let was_manager = self.manages(caller, key);
         let is_allowed = if owner == previous {
-            was_manager || self.access(source, previous) == self.access(parent, owner)
+            // The item's own grants may already give what one of the parents adds.
+            let with_own_grants = |parent| {
+                let mut access = self.access(parent, owner);
+                for (&grantee, &role) in &self.items[&key].grants {
+                    let highest = access.entry(grantee).or_insert(role);
+                    *highest = role.max(*highest);
+                }
+                access
+            };
+            was_manager || with_own_grants(source) == with_own_grants(parent)
         } else {
             self.may_hand_over(caller, key)
         };
