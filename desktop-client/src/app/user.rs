@@ -5,7 +5,7 @@ use hyper::Method;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::users::Access;
-use rustidocs_document::users::collaborator::PLACEHOLDER_NAME;
+use rustidocs_document::users::collaborator::{PLACEHOLDER_NAME, with_guest_mark};
 use rustidocs_runtime::rng::random_u64;
 use serde_json::json;
 
@@ -77,7 +77,8 @@ impl App {
         let mut peers = open.peers.clone();
         let user = colors::assign_colors(open.handle.client, &self.user(), &mut peers);
         self.window.people.show(&user, &peers);
-        open.page.emit(PageInput::Person(user.name));
+        let name = if open.status.access.guest { with_guest_mark(&user.name) } else { user.name };
+        open.page.emit(PageInput::Person(name));
         open.page.emit(PageInput::Peers(peers));
     }
 

@@ -115,6 +115,7 @@ fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
     ben.click("Open: Eve shared “pay” with you");
     ben.wait_for_label("All changes saved");
     restrict_a_subfolder(eve);
+    move_and_delete_the_subfolder(desktop, eve);
     eve.press(&["F10", "l"]);
     eve.wait_for_label("Ben requested access");
     eve.shot("audit");
@@ -141,6 +142,61 @@ fn restrict_a_subfolder(eve: &AppWindow) {
     eve.press(&["Escape"]);
     eve.wait_for("the dialog closes", |screen| !screen.has_text("Remove restriction"));
     eve.shot("folder-tree");
+}
+
+fn move_and_delete_the_subfolder(desktop: &Desktop, eve: &AppWindow) {
+    let has_folder = |path: &str| {
+        let folders = desktop.backend.request("GET /folders", &json!({}));
+        folders["data"].as_array().into_iter().flatten().any(|folder| folder["path"] == path)
+    };
+    eve.click("Folder options");
+    eve.press(&["m"]);
+    eve.wait_for_label("Move to folder");
+    eve.shot("move-folder");
+    eve.click("Folder");
+    eve.press(&["Home", "Return"]);
+    eve.click("Move");
+    eve.wait_for_label("Change the owner?");
+    eve.click("Continue");
+    wait::until("the folder has moved", || has_folder("Salaries"));
+
+    eve.wait_for("the dialog closes", |screen| !screen.has_text("Change the owner?"));
+    eve.click("Folder options");
+    eve.press(&["d"]);
+    eve.wait_for_label("Delete “Salaries”?");
+    eve.click("Delete");
+    wait::until("the folder is deleted", || !has_folder("Salaries"));
+    eve.wait_for("the folder disappears", |screen| !screen.has_text("Salaries"));
+}
+
+#[test]
+fn administrator_opens_a_private_document_and_erases_its_former_owner() {
+    let desktop = Desktop::new(Backend::with_link_auth());
+    let backend = &desktop.backend;
+    let root = format!("http://{}", backend.service.address());
+    let ben =
+        backend.request("POST /members", &json!({ "name": "Ben", "role": "write" }))["member"]["id"].take();
+    backend.request("POST /documents", &json!({ "kind": "text", "id": "diary", "content": "Dear diary" }));
+    backend.request("PUT /documents/diary/sharing", &json!({ "owner": ben }));
+    let issued = backend.request("POST /members", &json!({ "name": "Eve", "role": "admin" }));
+    let eve = desktop.open(&[&format!("{root}{}", issued["address"].as_str().unwrap_or_default())], "Eve");
+    eve.wait_for_label("Inbox");
+    eve.close();
+
+    let eve = desktop.open(&[&format!("{root}/d/diary")], "Eve");
+    eve.click("Open as administrator");
+    eve.wait_for_label("Continue");
+    eve.shot("open-as-administrator");
+    eve.click("Continue");
+    eve.wait_for_text("Dear diary");
+
+    backend.request(&format!("DELETE /members/{}", ben.as_str().unwrap_or_default()), &json!({}));
+    eve.press(&["F10", "m"]);
+    eve.click("Erase: Ben");
+    eve.wait_for_label("Erase Ben?");
+    eve.shot("erase");
+    eve.press(&["Tab", "Return"]);
+    wait::until("Ben is erased", || !backend.request("GET /members", &json!({})).to_string().contains("Ben"));
 }
 
 fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {

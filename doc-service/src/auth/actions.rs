@@ -1,10 +1,13 @@
 //! The one permission check, and the table that drives it (`docs/decisions/one-permission-check.md`).
 
 use std::ops::Deref;
+use std::sync::Arc;
 
-use rustidocs_document::users::member::AuditAction;
+use rustidocs_document::catalog::Meta;
+use rustidocs_document::users::member::{AuditAction, AuditEntry};
 use shared::names::DocumentId;
 
+use super::audit::{self, Audit};
 use super::scope::TokenScope;
 use super::{AccessDenied, AccessRole, Auth, Claims};
 
@@ -12,18 +15,96 @@ use super::{AccessDenied, AccessRole, Auth, Claims};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "`Action::rule` describes each one")]
 pub enum Action {
+    // On a document or a folder.
+    ReadMetadata,
     Read,
+    Connect,
+    Embed,
+    Export,
     ReadComments,
     Comment,
     Edit,
+    Move,
+    RenameFolder,
+    DeleteFolder,
     ReadHistory,
+    RestoreVersion,
     Share,
     CreateLink,
+    RevokeLink,
     Delete,
+    RestoreFromTrash,
+    DeleteForever,
+
+    // On the team or an account.
     ViewTeam,
-    ManageAccount,
+    RequestAccess,
+    ViewAccount,
     ManageTeam,
+    Invite,
+    ChangeMember,
+    RemoveMember,
+    EraseMember,
+    EndSession,
+    CreateToken,
+    RevokeToken,
+    ChangeGroup,
+    ChangeLinkPolicy,
+
+    // On the service.
     Operate,
+    AddWebhook,
+    RemoveWebhook,
+    ExportAuditLog,
+    ReleaseQuarantine,
+    RestoreBackup,
+}
+
+/// One row of the table.
+struct Rule {
+    /// The lowest role that allows the action.
+    role: AccessRole,
+    logged: Logged,
+    /// The action as it appears in the guide, and in the audit log if it is denied.
+    description: &'static str,
+}
+
+/// The entry that an allowed action leaves in the audit log.
+enum Logged {
+    /// None. Edits and comments name their author in the document.
+    Never,
+    /// The caller opened the document in this way. It is recorded before they get any content.
+    AsOpening(&'static str),
+    /// This entry, once the action has succeeded.
+    OnSuccess(AuditAction),
+}
+
+/// Permission to perform an action. It is the only way to add the action to the audit log.
+#[derive(Debug, Clone)]
+pub struct Approval {
+    /// The caller's role for the resource.
+    pub role: AccessRole,
+    /// The log, and the entry without its details, if the action is recorded on success.
+    pending: Option<(Arc<Audit>, Box<AuditEntry>)>,
+}
+
+impl Approval {
+    /// Names a document in the entry of an action whose resource is the team or the service.
+    #[must_use]
+    pub fn concerning(mut self, document: Option<&DocumentId>) -> Approval {
+        if let Some((_, entry)) = &mut self.pending {
+            entry.document = document.map(DocumentId::to_string);
+        }
+        self
+    }
+
+    /// Reports that the action has succeeded, with details such as a title or the new settings.
+    pub async fn done(&self, detail: impl ToString) {
+        if let Some((audit, entry)) = &self.pending {
+            let entry = AuditEntry { detail: detail.to_string(), ..AuditEntry::clone(entry) };
+            audit.append(entry).await;
+        }
+    }
 }
 
 /// Proof that a caller may access a document. Whatever reads or writes its content takes one of these instead
@@ -48,10 +129,12 @@ impl Deref for AuthorizedDocument {
 }
 
 /// The target of an action. It determines which of the caller's roles counts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub enum Resource<'a> {
     /// A document, for which the sharing settings or the token grant a role.
     Document(&'a DocumentId),
+    /// A document in the trash, with the sharing settings that it had.
+    DeletedDocument(&'a Meta),
     /// The folder with this id.
     Folder(&'a str),
     /// The member list, for which members have their own role.
@@ -62,42 +145,84 @@ pub enum Resource<'a> {
     Service,
 }
 
-impl Action {
-    /// Returns the lowest role that allows the action, and its description in the guide.
-    const fn rule(self) -> (AccessRole, &'static str) {
-        use AccessRole::{Admin, Comment, Read, Write};
+impl<'a> Resource<'a> {
+    fn document(self) -> Option<&'a DocumentId> {
         match self {
-            Action::Read => (Read, "read, export and copy"),
-            Action::ReadComments => (Comment, "read comments"),
-            Action::Comment => (Comment, "comment and suggest changes"),
-            Action::Edit => (Write, "edit and rename"),
-            Action::ReadHistory => (Write, "read versions, conflicts and deleted content"),
-            Action::Share => (Admin, "share, and move to a folder with other access"),
-            Action::CreateLink => (Admin, "create and change guest links"),
-            Action::Delete => (Admin, "delete, and restore from the trash"),
-            Action::ViewTeam => (Read, "list members"),
-            Action::ManageAccount => (Admin, "manage an account"),
-            Action::ManageTeam => (Admin, "manage members and links"),
-            Action::Operate => (Admin, "operate the service"),
+            Resource::Document(id) => Some(id),
+            Resource::DeletedDocument(meta) => Some(&meta.id),
+            Resource::Folder(_) | Resource::Team | Resource::Account(_) | Resource::Service => None,
         }
+    }
+}
+
+impl Action {
+    const fn rule(self) -> Rule {
+        use AccessRole::{Admin, Comment, Read, Write};
+        use AuditAction::*;
+        use Logged::{AsOpening, Never, OnSuccess};
+
+        let (role, logged, description) = match self {
+            Action::ReadMetadata => (Read, Never, "see the title and settings"),
+            Action::Read => (Read, AsOpening("API"), "read"),
+            Action::Connect => (Read, AsOpening("live"), "open"),
+            Action::Embed => (Read, AsOpening("live range"), "read a live range"),
+            Action::Export => (Read, OnSuccess(Exported), "export and copy"),
+            Action::ReadComments => (Comment, AsOpening("API"), "read comments"),
+            Action::Comment => (Comment, Never, "comment and suggest changes"),
+            Action::Edit => (Write, Never, "edit and rename"),
+            Action::Move => (Write, OnSuccess(Moved), "move to a folder with the same access"),
+            Action::RenameFolder => (Write, OnSuccess(ChangedFolder), "rename a folder"),
+            Action::DeleteFolder => (Write, OnSuccess(Deleted), "delete an empty folder"),
+            Action::ReadHistory => (Write, AsOpening("API"), "read versions, conflicts and deleted content"),
+            Action::RestoreVersion => (Write, OnSuccess(Restored), "restore a version or revert edits"),
+            Action::Share => (Admin, OnSuccess(Shared), "share, and move to a folder with other access"),
+            Action::CreateLink => (Admin, OnSuccess(Shared), "create and change guest links"),
+            Action::RevokeLink => (Admin, OnSuccess(RevokedLink), "revoke guest links"),
+            Action::Delete => (Admin, OnSuccess(Deleted), "move to the trash"),
+            Action::RestoreFromTrash => (Admin, OnSuccess(Restored), "restore from the trash"),
+            Action::DeleteForever => (Admin, OnSuccess(DeletedForever), "delete permanently"),
+
+            Action::ViewTeam => (Read, Never, "list members"),
+            Action::RequestAccess => (Read, OnSuccess(RequestedAccess), "request access"),
+            Action::ViewAccount => (Admin, Never, "view an account"),
+            Action::ManageTeam => (Admin, Never, "manage members and links"),
+            Action::Invite => (Admin, OnSuccess(Invited), "create an invitation"),
+            Action::ChangeMember => (Admin, OnSuccess(ChangedMember), "change an account"),
+            Action::RemoveMember => (Admin, OnSuccess(RemovedMember), "remove a member"),
+            Action::EraseMember => (Admin, OnSuccess(ErasedMember), "erase a member's personal data"),
+            Action::EndSession => (Admin, OnSuccess(SignedOut), "end a session"),
+            Action::CreateToken => (Admin, OnSuccess(CreatedToken), "create a token"),
+            Action::RevokeToken => (Admin, OnSuccess(RevokedToken), "revoke a token"),
+            Action::ChangeGroup => (Admin, OnSuccess(ChangedGroup), "manage groups"),
+            Action::ChangeLinkPolicy => (Admin, OnSuccess(ChangedLinkPolicy), "set the rules for links"),
+
+            Action::Operate => (Admin, Never, "operate the service"),
+            Action::AddWebhook => (Admin, OnSuccess(AddedWebhook), "add a webhook"),
+            Action::RemoveWebhook => (Admin, OnSuccess(RemovedWebhook), "remove a webhook"),
+            Action::ExportAuditLog => (Admin, OnSuccess(Exported), "export the audit log"),
+            Action::ReleaseQuarantine => (Admin, OnSuccess(Shared), "release quarantined documents"),
+            Action::RestoreBackup => (Admin, OnSuccess(Restored), "restore a backup"),
+        };
+        Rule { role, logged, description }
     }
 
     /// Returns true if this role allows the action. Use it to decide what to send to a caller whose request
     /// [`Auth::authorize`] has allowed.
     pub fn is_allowed_for(self, role: impl Into<Option<AccessRole>>) -> bool {
-        role.into() >= Some(self.rule().0)
+        role.into() >= Some(self.rule().role)
     }
 
     /// Returns true if the caller can perform the action even without a role. An administrator can share
     /// anything. To open a private document, they must therefore add themselves, which its owner can see.
     pub(super) fn can_override(self, claims: &Claims) -> bool {
-        self == Action::Share && claims.is_global_admin()
+        matches!(self, Action::Share | Action::RevokeLink) && claims.is_global_admin()
     }
 }
 
 impl Auth {
-    /// Checks that the caller can perform an action, and returns their role for the resource. A denial is
-    /// recorded in the audit log, and so is an administrator's access to something that is not theirs.
+    /// Checks that the caller can perform an action. The audit log records a denial, the opening of a
+    /// document, and an administrator's access to something that is not theirs. It records a change when the
+    /// caller reports [`Approval::done`].
     ///
     /// # Errors
     ///
@@ -109,23 +234,41 @@ impl Auth {
         claims: &Claims,
         action: Action,
         resource: Resource<'_>,
-    ) -> Result<AccessRole, AccessDenied> {
-        let (needed, description) = action.rule();
+    ) -> Result<Approval, AccessDenied> {
+        let rule = action.rule();
+        let document = resource.document();
         let outcome = match self.role_for(claims, resource).await {
-            Ok(role) if role < needed => Err(AccessDenied::Role(needed)),
+            Ok(role) if role < rule.role => Err(AccessDenied::Role(rule.role)),
             outcome => outcome,
         };
-        if matches!(outcome, Err(AccessDenied::OutOfScope | AccessDenied::Role(_))) {
-            let document = if let Resource::Document(id) = resource { Some(id) } else { None };
-            if action.can_override(claims) {
-                let detail =
-                    if let Resource::Folder(id) = resource { format!("folder {id}") } else { String::new() };
+
+        let role = match outcome {
+            Err(AccessDenied::OutOfScope | AccessDenied::Role(_)) if action.can_override(claims) => {
+                let detail = match resource {
+                    Resource::Folder(id) => format!("{}/", self.folders.tree().await?.path(id)),
+                    _ => String::new(),
+                };
                 self.audit.record(claims, AuditAction::AdminAccess, document, detail).await;
-                return Ok(AccessRole::Admin);
+                AccessRole::Admin
             }
-            self.audit.record(claims, AuditAction::Denied, document, description).await;
-        }
-        outcome
+            Err(denied @ (AccessDenied::OutOfScope | AccessDenied::Role(_))) => {
+                self.audit.record(claims, AuditAction::Denied, document, rule.description).await;
+                return Err(denied);
+            }
+            outcome => outcome?,
+        };
+
+        let pending = match rule.logged {
+            Logged::AsOpening(way) if claims.identity.is_some() => {
+                self.audit.record(claims, AuditAction::Opened, document, way).await;
+                None
+            }
+            Logged::OnSuccess(entry) => {
+                Some((self.audit.clone(), Box::new(audit::entry(claims, entry, document))))
+            }
+            Logged::AsOpening(_) | Logged::Never => None,
+        };
+        Ok(Approval { role, pending })
     }
 
     /// Like [`Self::authorize`], but also returns the handle to the document's content.
@@ -138,14 +281,18 @@ impl Auth {
         claims: &Claims,
         action: Action,
         id: DocumentId,
-    ) -> Result<(AuthorizedDocument, AccessRole), AccessDenied> {
-        let role = self.authorize(claims, action, Resource::Document(&id)).await?;
-        Ok((AuthorizedDocument(id), role))
+    ) -> Result<(AuthorizedDocument, Approval), AccessDenied> {
+        let approval = self.authorize(claims, action, Resource::Document(&id)).await?;
+        Ok((AuthorizedDocument(id), approval))
     }
 
     async fn role_for(&self, claims: &Claims, resource: Resource<'_>) -> Result<AccessRole, AccessDenied> {
         match resource {
             Resource::Document(id) => self.role(claims, id).await,
+            Resource::DeletedDocument(meta) => {
+                let tree = self.folders.tree().await?;
+                self.role_for_deleted_document(claims, meta, &tree).ok_or(AccessDenied::OutOfScope)
+            }
             Resource::Folder(id) => {
                 self.folders.tree().await?.role(claims, id).ok_or(AccessDenied::OutOfScope)
             }
@@ -173,11 +320,26 @@ mod tests {
     fn table_of_roles_in_the_guide_is_up_to_date() {
         use Action::*;
         let roles = [AccessRole::Read, AccessRole::Comment, AccessRole::Write, AccessRole::Admin];
-        let rows =
-            [Read, ReadComments, Comment, Edit, ReadHistory, Share, CreateLink, Delete].map(|action| {
-                let cells = roles.map(|role| if action.is_allowed_for(role) { "yes" } else { "no" });
-                format!("| {} | {} |\n", action.rule().1, cells.join(" | "))
-            });
+        let actions = [
+            Read,
+            Export,
+            ReadComments,
+            Comment,
+            Edit,
+            Move,
+            ReadHistory,
+            RestoreVersion,
+            Share,
+            CreateLink,
+            RevokeLink,
+            Delete,
+            RestoreFromTrash,
+            DeleteForever,
+        ];
+        let rows = actions.map(|action| {
+            let cells = roles.map(|role| if action.is_allowed_for(role) { "yes" } else { "no" });
+            format!("| {} | {} |\n", action.rule().description, cells.join(" | "))
+        });
 
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/using/sharing.md");
         let guide = std::fs::read_to_string(path).unwrap();

@@ -68,22 +68,28 @@ impl Audit {
         Audit { client, folds: Mutex::default() }
     }
 
-    /// Records a user action. If the entry cannot be stored in the cluster, it is written to the service log
-    /// instead.
-    pub async fn record(
+    /// Records a sign-in that failed before anyone was identified.
+    pub async fn record_failed_sign_in(&self, from: String, reason: &str) {
+        let claims = Claims { from, ..Claims::unrestricted() };
+        self.record(&claims, AuditAction::SignInFailed, None, reason).await;
+    }
+
+    /// Records an action of the caller.
+    pub(super) async fn record(
         &self,
         claims: &Claims,
         action: AuditAction,
         document: Option<&DocumentId>,
         detail: impl ToString,
     ) {
-        let mut by = claims.author();
-        // What a personal token does is listed under its owner.
-        by.id = claims.member().map(str::to_owned).or(by.id);
-        let from = claims.from.clone();
-        let document = document.map(DocumentId::to_string);
-        let (id, time, detail) = (String::new(), now_ms(), detail.to_string());
-        let entry = AuditEntry { id, time, action, by, from, document, detail, repeats: None };
+        self.append(AuditEntry { detail: detail.to_string(), ..entry(claims, action, document) }).await;
+    }
+
+    /// Adds an entry with the current time. If it cannot be stored in the cluster, it is written to the
+    /// service log instead.
+    pub(super) async fn append(&self, mut entry: AuditEntry) {
+        entry.time = now_ms();
+        let action = entry.action;
         if self.folds.lock().len() >= FOLDS_MAX {
             self.flush(true).await;
         }
@@ -95,13 +101,6 @@ impl Audit {
             WAIT_MAX
         };
         self.write(Vec::from_iter(entry), wait).await;
-    }
-
-    /// Records that a user with a token has opened a document in this way.
-    pub async fn record_opening(&self, claims: &Claims, document: &DocumentId, way: &str) {
-        if claims.identity.is_some() {
-            self.record(claims, AuditAction::Opened, Some(document), way).await;
-        }
     }
 
     /// Writes an entry for the repeats of each action whose folding period is over, or of `all` actions.
@@ -153,6 +152,23 @@ impl Audit {
             }
         });
         let _ = timeout(wait, written).await;
+    }
+}
+
+/// Returns an entry without a time or details.
+pub(super) fn entry(claims: &Claims, action: AuditAction, document: Option<&DocumentId>) -> AuditEntry {
+    let mut by = claims.author();
+    // What a personal token does is listed under its owner.
+    by.id = claims.member().map(str::to_owned).or(by.id);
+    AuditEntry {
+        id: String::new(),
+        time: 0,
+        action,
+        by,
+        from: claims.from.clone(),
+        document: document.map(DocumentId::to_string),
+        detail: String::new(),
+        repeats: None,
     }
 }
 

@@ -64,8 +64,8 @@ impl Authorization {
         claims: Claims,
         document: DocumentId,
     ) -> Result<Authorization, AccessDenied> {
-        let (document, role) = auth.authorize_document(&claims, Action::Read, document).await?;
-        Ok(Authorization { auth, claims, document, role: watch::Sender::new(role) })
+        let (document, approval) = auth.authorize_document(&claims, Action::Connect, document).await?;
+        Ok(Authorization { auth, claims, document, role: watch::Sender::new(approval.role) })
     }
 
     /// The document.

@@ -59,7 +59,7 @@ pub struct Auth {
     /// Access that stays revoked even if the cluster loses the change.
     pub revocations: Arc<Revocations>,
     /// The audit log.
-    pub audit: Audit,
+    pub audit: Arc<Audit>,
     /// Per-user concurrency quotas.
     pub quotas: Arc<Quotas>,
     pub(super) keys: Option<Keys>,
@@ -90,7 +90,7 @@ impl Auth {
             folders: Arc::new(FolderStore::new(client.clone(), revocations.clone(), members.cache.clone())),
             members,
             revocations,
-            audit: Audit::new(client.clone()),
+            audit: Arc::new(Audit::new(client.clone())),
             quotas: Arc::default(),
             keys,
             catalog: Catalog::new(client.clone()),
@@ -393,7 +393,7 @@ impl Auth {
                 Ok(ListScope::Workspace(Some(own.clone())))
             }
             TokenScope::Document(own) if workspace.is_none() => {
-                self.authorize(claims, Action::Read, Resource::Document(own)).await?;
+                self.authorize(claims, Action::ReadMetadata, Resource::Document(own)).await?;
                 Ok(ListScope::Document(own.clone()))
             }
             TokenScope::Workspace(_)
@@ -420,12 +420,16 @@ impl Auth {
     /// Returns the access details to report to a client that has the given role for a document.
     pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
         let super::Identity { name, id: user } = claims.identity.clone().unwrap_or_default();
-        let (member, links) = (
-            claims.signed_in_member().map(str::to_owned),
-            Action::Share.is_allowed_for(role) && self.supports_links(),
-        );
-        let expires = claims.expires.map(Timestamp::from_seconds);
-        Access { role, name, user, expires, links, member, team: self.can_view_team(claims) }
+        Access {
+            role,
+            name,
+            user,
+            expires: claims.expires.map(Timestamp::from_seconds),
+            links: Action::CreateLink.is_allowed_for(role) && self.supports_links(),
+            member: claims.signed_in_member().map(str::to_owned),
+            team: self.can_view_team(claims),
+            guest: claims.link.is_some(),
+        }
     }
 
     /// Returns true if links can be created, which requires a secret.

@@ -522,6 +522,11 @@ impl Account {
         self.issuer = None;
         Ok(())
     }
+
+    /// Returns true after [`Self::erase`].
+    pub fn is_erased(&self) -> bool {
+        self.member.state == MemberState::Removed && self.member.name == ERASED_NAME
+    }
 }
 
 impl MemberCredential {

@@ -55,7 +55,7 @@ pub(crate) mod settings;
 pub mod sign_in;
 mod signature;
 
-pub use actions::{Action, AuthorizedDocument, Resource};
+pub use actions::{Action, Approval, AuthorizedDocument, Resource};
 pub use authorization::Authorization;
 pub use authorizer::Auth;
 pub use claims::{AccessRole, Claims, Identity};

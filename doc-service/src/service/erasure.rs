@@ -6,6 +6,7 @@ use rustidocs_runtime::rng::random_id;
 use shared::names::DocumentId;
 
 use super::Service;
+use crate::auth::members::Account;
 use crate::store::catalog::{CatalogError, MetaLookup};
 use crate::store::comments::{Comments, Threads};
 
@@ -35,13 +36,36 @@ impl Service {
         }
         Ok(())
     }
+
+    /// Replaces the names of erased members among the authors of records that are never rewritten, such as
+    /// versions.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the member list cannot be read.
+    pub async fn hide_erased_names(&self, authors: Vec<&mut Author>) -> Result<(), CatalogError> {
+        if !self.auth.supports_links() || authors.iter().all(|author| author.id.is_none()) {
+            return Ok(());
+        }
+        let team = self.auth.members.team().await?;
+        for author in authors {
+            let account = member_of(author).and_then(|id| team.accounts.get(id));
+            if account.is_some_and(Account::is_erased) {
+                author.name = Some(ERASED_NAME.to_owned());
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the id of the member behind an author. A personal token's id starts with that of its owner.
+fn member_of(author: &Author) -> Option<&str> {
+    author.id.as_ref()?.split('.').next()
 }
 
 /// Returns true if any name has changed.
 fn erase_name(threads: &mut Threads, member: &str) -> bool {
-    // A personal token's id starts with that of its owner.
-    let is_member =
-        |author: &&mut Author| author.id.as_ref().is_some_and(|id| id.split('.').next() == Some(member));
+    let is_member = |author: &&mut Author| member_of(author) == Some(member);
     let mut has_changed = false;
     for thread in threads.values_mut() {
         let named = thread.comments.iter_mut().flat_map(|it| it.mentions.iter_mut().chain([&mut it.author]));

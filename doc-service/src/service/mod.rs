@@ -17,7 +17,6 @@ use std::sync::Arc;
 
 pub use inbox::Event;
 use rustidocs_document::cluster::{Problem, ProblemKind};
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Instant, now_ms};
@@ -231,13 +230,13 @@ impl Service {
     }
 
     /// Deletes a document and closes it in all services. If there is an object store, the document is moved
-    /// to the trash.
+    /// to the trash. Returns its title.
     ///
     /// # Errors
     ///
     /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
     /// if the cluster request fails.
-    pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
+    pub async fn delete(&self, id: &AuthorizedDocument, by: &Claims) -> Result<String, CatalogError> {
         let meta = self.auth.folders.locate(self.info(id).await?).await?;
         let mut trashed = None;
         if let Some(history) = &self.history {
@@ -256,13 +255,12 @@ impl Service {
         self.auth.revocations.add(links.into_iter().map(|link| link.id).chain(sharing).collect()).await;
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;
-        self.auth.audit.record(by, AuditAction::Deleted, Some(id), meta.title).await;
         if let Some((history, trashed)) = self.history.as_ref().zip(trashed)
             && let Err(error) = history.count_trashed(&trashed).await
         {
             tracing::warn!(%error, "failed to count a deleted document's storage; retrying later");
         }
-        Ok(())
+        Ok(meta.title)
     }
 
     /// Creates an empty document.

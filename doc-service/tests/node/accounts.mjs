@@ -57,6 +57,28 @@ await serve({
     return faults
   },
 
+  async openAsAdministrator ({ id }) {
+    await page.goto(`/d/${id}`)
+    await press('Open as administrator')
+    await accessible(page)
+    await shot('open-as-administrator')
+    await press('Continue')
+    await page.locator('.cm-content', { hasText: 'Dear diary' }).waitFor()
+    return faults
+  },
+
+  async eraseMember () {
+    await page.goto('/')
+    await press('Main menu')
+    await page.getByRole('menuitem', { name: 'Members' }).click()
+    await press('Erase: Ben')
+    await shot('erase')
+    await press('Erase')
+    await page.getByRole('dialog', { name: 'Erase Ben?' }).waitFor({ state: 'detached' })
+    await page.getByRole('button', { name: 'Erase: Ben' }).waitFor({ state: 'detached' })
+    return faults
+  },
+
   async changeEmail ({ invitation, email }) {
     await open(`join=${invitation}`)
     await press('Sign in')

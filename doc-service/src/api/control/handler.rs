@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use super::request::{CommandsRequest, ControlEvent, ControlRequest, Op};
-use crate::auth::{AuthorizedDocument, Claims};
+use crate::auth::{Action, AuthorizedDocument, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery};
 use crate::replica::calls::{ApiCall, CallResponse, CommandEnvelope, Problem, inbox};
@@ -147,7 +147,9 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
         }
         Op::Delete { document } => {
             let id = document_id(&document)?;
-            service.delete(&id, &everybody).await?;
+            let (id, approval) = service.auth.authorize_document(&everybody, Action::Delete, id).await?;
+            let title = service.delete(&id, &everybody).await?;
+            approval.done(title).await;
             Ok(json!({ "id": id.as_str() }))
         }
         Op::Values { document, range, rendering, locale } => {

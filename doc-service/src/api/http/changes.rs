@@ -156,7 +156,7 @@ impl Watcher {
         let auth = &self.replicas.service().auth;
         let claims = auth.authenticate(self.token.as_deref(), self.incoming.address()).await?;
         if let Some(id) = &self.document {
-            auth.authorize(&claims, Action::Read, Resource::Document(id)).await?;
+            auth.authorize(&claims, Action::ReadMetadata, Resource::Document(id)).await?;
         }
         Ok(claims)
     }

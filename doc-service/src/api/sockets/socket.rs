@@ -64,7 +64,6 @@ pub async fn authorize(
     service.auth.throttle(&claims).await?;
     let authorization = Authorization::begin(Arc::clone(&service.auth), claims, id).await?;
     incoming.admit_websocket(&authorization)?;
-    service.auth.audit.record_opening(authorization.claims(), authorization.document(), "live").await;
     Ok(authorization)
 }
 

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_document::history::schema::HistoryReason;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs;
@@ -19,7 +18,7 @@ use super::contents::{Archives, open_chain};
 use super::{ArchivedDocument, Manifest, OBJECTS, Report, SECRET};
 use crate::auth::folders::{FolderTree, legacy_folders};
 use crate::auth::members::Team;
-use crate::auth::{AuthorizedDocument, Claims, Identity, links};
+use crate::auth::{Action, AuthorizedDocument, Claims, Identity, Resource, links};
 use crate::config::SECRET_FILE;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, WriteOp};
@@ -57,7 +56,10 @@ pub(super) async fn restore(
         humantime::format_rfc3339_seconds(std::time::UNIX_EPOCH + Duration::from_millis(contents.time));
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
     let claims = Claims { identity, from: "command line".to_owned(), ..Claims::unrestricted() };
-    let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup from {made}")));
+    let approval =
+        service.auth.authorize(&claims, Action::RestoreBackup, Resource::Service).await?.concerning(only);
+    let replicas = Replicas::new(service.clone());
+    let time = (contents.time, format!("Backup from {made}"));
     let mut restoring = Restorer { replicas, archives, claims, time };
     if let Some(history) = &service.history {
         history.store.check_marker().await?;
@@ -85,7 +87,7 @@ pub(super) async fn restore(
     if only.is_none() {
         restoring.verify_remaining_entries(faults);
     }
-    service.auth.audit.record(&restoring.claims, AuditAction::Restored, only, &restoring.time.1).await;
+    approval.done(&restoring.time.1).await;
     service.auth.wait_saved().await;
     println!("Restored {count} documents to their state at {made}.");
     Ok(())

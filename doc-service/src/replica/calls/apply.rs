@@ -105,7 +105,7 @@ fn apply(
     let user = EditorUser {
         context: options.input_context(),
         bounds: CommandLimits::Shared,
-        ..EditorUser::writer(source.author.name.as_deref().unwrap_or_default())
+        ..EditorUser::writer(&source.author.shown_name(""))
     };
     let (answer, mut pending) = scratch.write(user, op.clone(), base, options.view.as_ref())?;
     let revision = scratch.revision()?;

@@ -78,9 +78,11 @@ pub async fn diff_versions(
         if is_markdown && before.is_some() {
             changes.runs = markdown_changes::separate_lines(&changes.runs);
         }
-        Ok(with_authors(changes, authors))
+        Ok::<_, Problem>(with_authors(changes, authors))
     };
-    task::spawn_blocking(compare).await.map_err(Problem::corrupt)?
+    let mut changes = task::spawn_blocking(compare).await.map_err(Problem::corrupt)??;
+    service.hide_erased_names(changes.authors.iter_mut().map(|it| &mut it.author).collect()).await?;
+    Ok(changes)
 }
 
 /// Returns an update that reverts an author's edits after a position, preserving everyone else's. The caller

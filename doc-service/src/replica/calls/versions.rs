@@ -1,6 +1,6 @@
-//! Names and reads versions, and restores documents from the trash. Callers must check permissions.
+//! Names and reads versions, and restores documents from the trash.
 
-use rustidocs_document::history::schema::TrashedDocument;
+use rustidocs_document::history::schema::{HistoryEntry, TrashedDocument};
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
@@ -10,7 +10,7 @@ use shared::names::DocumentId;
 
 use super::Problem;
 use super::revision::{Revision, find_content};
-use crate::auth::{AuthorizedDocument, Claims};
+use crate::auth::{Approval, AuthorizedDocument, Claims};
 use crate::room::request::NOTHING;
 use crate::room::save::initial_content::{InitialContent, publish};
 use crate::room::save::load::{self, EncodedDocument};
@@ -30,6 +30,26 @@ use crate::store::history::versions::Marker;
 pub fn history(service: &Service) -> Result<&HistoryStore, Problem> {
     let message = "version history and trash are disabled: start the service with --objects";
     service.history.as_deref().ok_or_else(|| Problem::new(ErrorCode::NoHistory, message))
+}
+
+/// Returns up to `limit` of a document's revisions that precede a position, newest first.
+///
+/// # Errors
+///
+/// Fails if the document does not exist, or its history cannot be read right now.
+pub async fn list(
+    service: &Service,
+    claims: &Claims,
+    id: &AuthorizedDocument,
+    before: Option<LogId>,
+    limit: usize,
+) -> Result<Vec<HistoryEntry>, Problem> {
+    let history = history(service)?;
+    let meta = service.info(id).await?;
+    let _permit = service.acquire_work_permit(claims).await?;
+    let mut entries = history.timeline(&meta).await?.versions(&meta, before, limit, now_ms()).await?;
+    service.hide_erased_names(entries.iter_mut().flat_map(|entry| &mut entry.authors).collect()).await?;
+    Ok(entries)
 }
 
 /// Creates a version that includes all edits made so far. Returns the version's position once it is saved.
@@ -72,8 +92,9 @@ pub async fn state(
     id: &AuthorizedDocument,
     revision: &str,
 ) -> Result<(LogId, DocumentOptions, EncodedDocument), Problem> {
-    let (history, meta, _turn) =
-        (history(service)?, service.info(id).await?, service.acquire_work_permit(claims).await?);
+    let history = history(service)?;
+    let meta = service.info(id).await?;
+    let _permit = service.acquire_work_permit(claims).await?;
     let content = content(service, &history.timeline(&meta).await?, meta.options(), revision).await?;
     Ok((content.position, meta.options(), load::encode(&service.memory, meta.options(), content).await?))
 }
@@ -116,9 +137,11 @@ pub async fn undelete(
     service: &Service,
     claims: &Claims,
     trashed: &TrashedDocument,
+    approval: &Approval,
 ) -> Result<Meta, Problem> {
-    let (history, meta, turn) =
-        (history(service)?, restored_meta(trashed, now_ms())?, service.acquire_work_permit(claims).await?);
+    let history = history(service)?;
+    let meta = restored_meta(trashed, now_ms())?;
+    let turn = service.acquire_work_permit(claims).await?;
     // The deletion revoked the previous version.
     let meta = Meta { sharing_version: new_sharing_version(), ..meta };
     let content = history.last_content(trashed).await?;
@@ -134,6 +157,7 @@ pub async fn undelete(
         }
         created => created?,
     }
+    approval.done(&meta.title).await;
     Comments::for_document(&service.client, &meta.id).restore_from_trash(history, &meta).await?;
     // If this fails, the entry is no longer listed and eventually expires.
     let _ = history.remove_from_trash(trashed).await;

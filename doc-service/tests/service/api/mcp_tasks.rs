@@ -188,3 +188,15 @@ fn edits_have_the_mcp_origin_and_respect_their_base() {
     let rent = agent.call("read_range", json!({ "document": budget, "range": "A2:B2" }));
     assert_eq!(rent["values"], json!([["Rent", 900]]));
 }
+
+#[test]
+fn agent_finds_a_folder_and_creates_a_document_in_it() {
+    let agent = Agent(ServiceFixture::rustidocs());
+    request(&agent.0.service, "POST", "/folders", Some(json!({ "name": "Minutes" })));
+    let folder = agent.call("list_folders", json!({}))["data"][0]["id"].take();
+    let created =
+        agent.call("create_document", json!({ "kind": "text", "title": "May", "folder_id": folder }));
+    let found = agent.call("search", json!({ "folder_id": folder }));
+    assert_eq!(found["data"][0]["id"], created["id"]);
+    assert_eq!(found["data"][0]["folder"], "Minutes");
+}

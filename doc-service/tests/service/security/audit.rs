@@ -37,6 +37,44 @@ async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
 }
 
 #[test]
+fn every_way_to_read_a_document_is_recorded_but_its_title_is_not() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    for (path, expected) in [
+        ("content", "exported"),
+        ("content?as=json", "exported"),
+        ("comments", "opened"),
+        ("revisions", "opened"),
+        ("references", "opened"),
+        ("roots", "opened"),
+    ] {
+        let id = ana.create_text("Salaries", "text");
+        let actions = || root.list_field(&format!("/audit?document={id}"), "action");
+        ana.get(&format!("/documents/{id}"));
+        ana.get(&format!("/documents/{id}/access"));
+        assert_eq!(ana.status(&format!("GET /documents/{id}/{path}"), Value::Null), 200, "{path}");
+        wait::until(path, || actions() == [expected]);
+    }
+}
+
+#[test]
+fn only_changes_that_succeed_are_recorded_and_the_trash_records_denials() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));
+    let id = ana.create_text("Salaries", "text");
+    let actions = || root.list_field(&format!("/audit?document={id}"), "action");
+    let share_with_stranger = json!({ "people": { "nobody": "read" } });
+    assert!(ana.status(&format!("PATCH /documents/{id}/sharing"), share_with_stranger) >= 400);
+    ana.request(&format!("DELETE /documents/{id}"), Value::Null);
+    ana.request(&format!("POST /trash/{id}/restore"), Value::Null);
+    ana.request(&format!("DELETE /documents/{id}"), Value::Null);
+    assert_eq!(actions(), ["deleted", "restored", "deleted"]);
+
+    assert_eq!(eve.status(&format!("DELETE /trash/{id}"), Value::Null), 404);
+    wait::until("the denial is recorded", || actions().contains(&json!("denied")));
+}
+
+#[test]
 fn denials_are_recorded_but_cannot_flood_the_log() {
     let (_stage, root) = start_fixture(&[]);
     let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));

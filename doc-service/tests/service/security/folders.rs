@@ -181,6 +181,32 @@ fn deleted_folder_returns_with_a_document_from_the_trash() {
 }
 
 #[test]
+fn document_that_is_created_while_its_folder_is_deleted_keeps_the_folder() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    for round in 0..20 {
+        let folder = ana.create_folder(&format!("Round {round}"), "private");
+        let new = json!({ "kind": "text", "folder_id": folder });
+        let created = std::thread::scope(|scope| {
+            scope.spawn(|| ana.status(&format!("DELETE /folders/{folder}"), NULL));
+            ana.status("POST /documents", new)
+        });
+        let exists = ana.status(&format!("GET /folders/{folder}"), NULL) == 200;
+        assert_eq!(exists, created == 201, "round {round}");
+    }
+}
+
+#[test]
+fn guest_learns_nothing_about_the_team_from_references() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let id = create_in(&ana, &ana.create_folder("Layoffs", "private"), "Plan");
+    let guest = ana.create_link(&id, json!({ "role": "write" }));
+    let found = guest.get(&format!("/documents/{id}/references?link=Plan")).to_string();
+    assert!(found.contains(&id) && !found.contains("Layoffs") && !found.contains(&ana.id), "{found}");
+}
+
+#[test]
 fn administrator_opens_a_private_document_only_by_adding_themselves() {
     let (_stage, root) = start_fixture(&[]);
     let admin = root.add_member("Admin", "admin");

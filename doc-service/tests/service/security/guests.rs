@@ -5,6 +5,7 @@ use std::io::{Cursor, read_to_string};
 use serde_json::{Value, json};
 use zip::ZipArchive;
 
+use crate::support::browser::Browser;
 use crate::support::http::download;
 use crate::support::team::start_fixture;
 use crate::support::tokens::{seconds_from_now, unix_seconds};
@@ -83,4 +84,26 @@ fn share_warns_about_hidden_text() {
     assert_eq!(has_hidden(), false);
     root.append(&id, " %%We could go down to 400.%%");
     assert_eq!(has_hidden(), true);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn guest_is_marked_in_notes_and_cannot_replace_those_of_a_member() {
+    let (stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let created = ana.request("POST /documents", json!({ "kind": "sheet" }));
+    let id = created["id"].as_str().unwrap();
+    let script = ana.create_link(id, json!({ "role": "write", "name": "Ana" }));
+    for (user, text) in [(&ana, "member"), (&script, "script")] {
+        let note = json!({ "do": "note", "cell": "A1", "text": text });
+        user.request(&format!("POST /documents/{id}/commands"), json!({ "commands": [note] }));
+    }
+
+    let guest = ana.create_link(id, json!({ "role": "write" }));
+    let mut browser = Browser::open(&stage.address(), &format!("{id}?token={}", guest.token), "Ben").await;
+    browser.perform(json!({ "do": "note", "cell": [0, 0], "text": "browser" })).await;
+    let notes = |browser: &Browser| json!(browser.latest.get("cell_notes")).to_string();
+    browser.wait("the new note", |browser| notes(browser).contains("browser")).await;
+    for line in ["Ana: member", "Ana (guest): script", "Ben (guest): browser"] {
+        assert!(notes(&browser).contains(line), "{}", notes(&browser));
+    }
 }

@@ -147,12 +147,19 @@ fn removed_members_name_and_address_can_be_erased() {
             json!({ "do": "add", "find": "text", "text": "Fine" }),
         );
     }
+    ben.append(&id, " by a member who will leave");
+    ana.name_version(&id, "Reviewed");
+    ben.request(&format!("DELETE /documents/{}", ben.create_text("Draft", "text")), NULL);
     let erase = |user: &TestUser| user.status(&format!("DELETE /members/{}/personal-data", ben.id), NULL);
     assert_eq!(erase(&root), 409);
     root.request(&format!("DELETE /members/{}", ben.id), NULL);
     assert_eq!([&ana, &root].map(erase), [403, 204]);
 
-    for path in ["/members".to_owned(), format!("/documents/{id}/comments")] {
+    let trash = root.get("/trash").to_string();
+    assert!(!trash.contains("enedikt") && trash.contains("Former member"), "{trash}");
+    let of_document = ["comments", "revisions", "revisions/current/changes"];
+    let paths = of_document.map(|path| format!("/documents/{id}/{path}"));
+    for path in paths.into_iter().chain(["/members".to_owned()]) {
         let shown = root.get(&path).to_string();
         assert!(
             !shown.contains("enedikt") && shown.contains("Former member") && shown.contains("Ana"),
@@ -181,6 +188,12 @@ fn browser_manages_accounts_folders_and_access_requests() {
     let budget =
         |name: &str| &members.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap()["budget"];
     assert_eq!([&budget("Mal")["storage_mib"], &budget("Ben")["storage_mib"]], [64, 512]);
+
+    let diary = ben.create_text("Diary", "Dear diary");
+    assert_eq!(browser.call("openAsAdministrator", json!({ "id": diary })), json!([]));
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
+    assert_eq!(browser.call("eraseMember", json!({})), json!([]));
+    assert!(!root.list_field("/members", "name").contains(&json!("Ben")));
 }
 
 #[test]

@@ -309,7 +309,7 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     add(
         &format!("POST {other}/email/confirmation"),
         &json!({ "code": "1" }),
-        &[(&ben.token, 403, elsewhere), (&root, 403, elsewhere)],
+        &[(&ben.token, 403, "admin role"), (&root, 403, elsewhere)],
     );
     add("DELETE /session", &null, &[(&root, 409, "not a session")]);
     add(

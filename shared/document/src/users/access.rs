@@ -31,6 +31,9 @@ pub struct Access {
     /// True if the service has a member list and the user can view it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub team: bool,
+    /// True if the user came through a share link. Apps mark the name in what such a user writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guest: bool,
 }
 
 /// A user's level of access. Each role includes the permissions of the roles listed before it.
@@ -63,6 +66,7 @@ impl Access {
             links: false,
             member: None,
             team: false,
+            guest: false,
         }
     }
 

@@ -57,6 +57,6 @@ pub(crate) async fn change(Commenter(mut request, _): Commenter, body: RequestBo
 }
 
 fn comment_context(request: &DocumentRequest) -> CommentContext<'_> {
-    let DocumentRequest { replicas, claims, id, role, .. } = request;
-    CommentContext { replicas, id, claims, role: *role }
+    let DocumentRequest { replicas, claims, id, approval, .. } = request;
+    CommentContext { replicas, id, claims, role: approval.role }
 }

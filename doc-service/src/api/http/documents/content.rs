@@ -15,7 +15,7 @@ use serde::Deserialize;
 use shared::error_code::ErrorCode;
 use utoipa::IntoParams;
 
-use super::request::{DocumentRequest, Editor, Reader};
+use super::request::{DocumentRequest, Editor, Exporter};
 use super::upload::Binary;
 use super::{DocumentPath, export, response, yjs_update};
 use crate::api::http::layers::conditions::{WriteConditions, etag, header_str};
@@ -69,7 +69,7 @@ pub(crate) struct WriteContentQuery {
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-pub(crate) async fn read(Reader(request, query): Reader<ReadContentQuery>) -> HttpResult {
+pub(crate) async fn read(Exporter(request, query): Exporter<ReadContentQuery>) -> HttpResult {
     let formats = query.formats(&request.parts.headers)?;
     let ReadContentQuery { sheet, root, locale, .. } = query;
 

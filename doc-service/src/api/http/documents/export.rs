@@ -4,7 +4,6 @@ use axum::Json;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, VARY};
 use axum::response::{IntoResponse, Response};
 use rustidocs_document::update::redact::Redaction;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_files::prose::{EmbedContent, Excerpt, TextExport, TextFile};
 use rustidocs_files::{Format, Losses};
 use rustidocs_markdown::Embed;
@@ -15,7 +14,7 @@ use super::request::DocumentRequest;
 use super::text_files::run_with_permit;
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::{HttpError, HttpResult};
-use crate::auth::{Action, Claims};
+use crate::auth::{Action, Claims, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::ApiCall;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp};
@@ -33,10 +32,11 @@ pub(super) async fn respond(
     version: Option<&str>,
 ) -> HttpResult {
     let DocumentRequest { service, claims, id, .. } = request;
+    let approval = service.auth.authorize(claims, Action::Export, Resource::Document(id)).await?;
     let (format, response) = match body {
-        Body::Json(json) => return Ok(Json(json).into_response()),
+        Body::Json(json) => (Format::Json, Json(json).into_response()),
         Body::Content(format @ Format::Yjs, _, losses)
-            if !Action::ReadHistory.is_allowed_for(service.auth.role(claims, id).await?) =>
+            if !Action::ReadHistory.is_allowed_for(approval.role) =>
         {
             // A replica retains deleted text for undo, so the state is read from the room.
             let permit = service.acquire_work_permit(claims).await?;
@@ -55,7 +55,7 @@ pub(super) async fn respond(
         }
     };
     let detail = version.map_or(format.name().to_owned(), |version| format!("version {version}"));
-    service.auth.audit.record(claims, AuditAction::Exported, Some(id), detail).await;
+    approval.done(detail).await;
     Ok(response)
 }
 
@@ -115,8 +115,7 @@ async fn render(
 /// Reads a range. A missing spreadsheet is indistinguishable from one that the caller cannot read.
 async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: ApiCall) -> Option<Excerpt> {
     let auth = &replicas.service().auth;
-    let (id, _) = auth.authorize_document(claims, Action::Read, id.parse().ok()?).await.ok()?;
-    auth.audit.record_opening(claims, &id, "live range").await;
+    let (id, _) = auth.authorize_document(claims, Action::Embed, id.parse().ok()?).await.ok()?;
     let Body::Json(answer) = replicas.call(&id, call).await.ok()?.body else { return None };
     serde_json::from_value(answer).ok()
 }

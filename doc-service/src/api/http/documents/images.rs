@@ -7,7 +7,6 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, VARY};
 use axum::response::IntoResponse;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, attachment_name, file_names};
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
@@ -15,7 +14,7 @@ use shared::names::path_segment;
 use utoipa::{IntoParams, ToSchema};
 
 use super::DocumentPath;
-use super::request::{Deleter, DocumentRequest, Editor, Reader};
+use super::request::{DocumentRequest, Editor, PermanentDeleter, Reader};
 use super::upload::Binary;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
 use crate::auth::{Action, AuthorizedDocument, Claims};
@@ -87,7 +86,6 @@ pub(crate) async fn add(
 pub(crate) async fn read(Reader(request, _): Reader, path: PathParam<ImagePath>) -> HttpResult {
     let Path(ImagePath { name }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
-    request.record_opening().await;
     let bytes = load(service, claims, id, name).await?;
     let bytes = bytes.ok_or_else(|| HttpError::new(ErrorCode::NoImage, "file not found in this document"))?;
     // Other files can contain scripts, so a browser must never display them.
@@ -132,11 +130,14 @@ pub(super) async fn load(
 /// Requires the `admin` role, because the history cannot undo this.
 #[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
     params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
-pub(crate) async fn delete(Deleter(request, _): Deleter, path: PathParam<ImagePath>) -> HttpResult {
+pub(crate) async fn delete(
+    PermanentDeleter(request, _): PermanentDeleter,
+    path: PathParam<ImagePath>,
+) -> HttpResult {
     let Path(ImagePath { name }) = &path?;
-    let DocumentRequest { service, claims, id, .. } = &request;
+    let DocumentRequest { service, id, approval, .. } = &request;
     image_store(service)?.delete_image(&service.info(id).await?, name).await?;
-    service.auth.audit.record(claims, AuditAction::DeletedForever, Some(id), format!("image {name}")).await;
+    approval.done(format!("image {name}")).await;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 

@@ -33,7 +33,6 @@ use axum::response::{IntoResponse, Response};
 use rustidocs_document::api::Page;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use rustidocs_document::rich::RootChoice;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
@@ -41,7 +40,7 @@ use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use self::request::{Deleter, DocumentRequest, Editor, Reader};
+use self::request::{Deleter, DocumentRequest, Editor, MetadataReader};
 use super::layers::conditions::etag;
 use super::{Caller, HttpError, HttpResult, PathParam, RequestBody};
 use crate::api::http::patch;
@@ -261,7 +260,7 @@ fn template_folders(tree: &FolderTree, within: Option<String>) -> Vec<String> {
 /// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath), responses((status = 200, description = "The metadata.", body = Meta)))]
-pub async fn read(Reader(request, _): Reader) -> HttpResult<Json<Meta>> {
+pub async fn read(MetadataReader(request, _): MetadataReader) -> HttpResult<Json<Meta>> {
     let DocumentRequest { service, claims, id, .. } = request;
     Ok(Json(service.describe(&claims, service.info(&id).await?).await?))
 }
@@ -316,7 +315,7 @@ async fn move_document(
     path: &str,
 ) -> HttpResult<Meta> {
     // The move fails if the permissions have changed since `meta` was read, so the role is checked later.
-    let role = service.auth.authorize(claims, Action::Edit, Resource::Document(&meta.id)).await?;
+    let approval = service.auth.authorize(claims, Action::Move, Resource::Document(&meta.id)).await?;
     let ownerless = service.catalog.ownerless_sharing(&meta.workspace);
     let plan = |tree: &mut FolderTree| {
         let place = match &folder_id {
@@ -326,9 +325,9 @@ async fn move_document(
         // A member's role may have changed along with the folders.
         let role = match claims.member() {
             Some(_) => {
-                role_for_listed_document(claims, meta, tree).filter(|role| Action::Edit.is_allowed_for(*role))
+                role_for_listed_document(claims, meta, tree).filter(|role| Action::Move.is_allowed_for(*role))
             }
-            None => Some(role),
+            None => Some(approval.role),
         };
         tree.move_document(claims, role.ok_or_else(FolderError::no_access)?, meta, &place, &ownerless)
     };
@@ -336,7 +335,7 @@ async fn move_document(
     let moved = service.set_access(meta, moved, claims).await?;
     service.keep_folder(&moved).await;
     let detail = format!("{} → {}/", moved.title, moved.folder);
-    service.auth.audit.record(claims, AuditAction::Moved, Some(&meta.id), detail).await;
+    approval.done(detail).await;
     Ok(moved)
 }
 
@@ -348,7 +347,8 @@ async fn move_document(
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
 pub async fn delete(Deleter(request, _): Deleter) -> HttpResult<StatusCode> {
-    request.service.delete(&request.id, &request.claims).await?;
+    let title = request.service.delete(&request.id, &request.claims).await?;
+    request.approval.done(title).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

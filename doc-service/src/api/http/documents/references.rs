@@ -33,7 +33,6 @@ pub(crate) struct ReferencesQuery {
     params(DocumentPath, ReferencesQuery, PageQuery),
     responses((status = 200, description = "The documents.", body = LinkedDocumentPage)))]
 pub(crate) async fn list(Reader(request, query): Reader<Paged<ReferencesQuery>>) -> HttpResult {
-    request.record_opening().await;
     let DocumentRequest { service, claims, id, .. } = &request;
     let links = LinkFinder::new(&service.finder, claims, service.info(id).await?).await?;
     let (page, query) = query.split();

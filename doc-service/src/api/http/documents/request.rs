@@ -13,7 +13,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use crate::api::http::body::ReceivedBody;
 use crate::api::http::layers::conditions::WriteConditions;
 use crate::api::http::{ApiState, DocumentCaller, EmptyQuery, HttpError, HttpResult, RequestBody};
-use crate::auth::{AccessRole, Action, AuthorizedDocument, Claims, Resource};
+use crate::auth::{Action, Approval, AuthorizedDocument, Claims, Resource};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp, WriteOp};
 use crate::replica::calls::{ApiCall, CallResponse};
@@ -31,8 +31,8 @@ pub struct DocumentRequest {
     pub claims: Claims,
     /// The document.
     pub id: AuthorizedDocument,
-    /// The caller's role for the document when it was last checked.
-    pub role: AccessRole,
+    /// The result of the last permission check.
+    pub approval: Approval,
     /// The method, URL and headers.
     pub parts: Parts,
     action: Action,
@@ -56,8 +56,16 @@ macro_rules! action_extractor {
 }
 
 action_extractor! {
+    /// Authorizes [`Action::ReadMetadata`], and extracts the query.
+    MetadataReader, Action::ReadMetadata
+}
+action_extractor! {
     /// Authorizes [`Action::Read`], and extracts the query.
     Reader, Action::Read
+}
+action_extractor! {
+    /// Authorizes [`Action::Export`], and extracts the query.
+    Exporter, Action::Export
 }
 action_extractor! {
     /// Authorizes [`Action::ReadComments`], and extracts the query.
@@ -76,6 +84,10 @@ action_extractor! {
     HistoryReader, Action::ReadHistory
 }
 action_extractor! {
+    /// Authorizes [`Action::RestoreVersion`], and extracts the query.
+    VersionRestorer, Action::RestoreVersion
+}
+action_extractor! {
     /// Authorizes [`Action::Share`], and extracts the query.
     Manager, Action::Share
 }
@@ -84,22 +96,30 @@ action_extractor! {
     LinkCreator, Action::CreateLink
 }
 action_extractor! {
+    /// Authorizes [`Action::RevokeLink`], and extracts the query.
+    LinkRevoker, Action::RevokeLink
+}
+action_extractor! {
     /// Authorizes [`Action::Delete`], and extracts the query.
     Deleter, Action::Delete
+}
+action_extractor! {
+    /// Authorizes [`Action::DeleteForever`], and extracts the query.
+    PermanentDeleter, Action::DeleteForever
 }
 
 impl DocumentRequest {
     async fn authorize(parts: &mut Parts, state: &ApiState, action: Action) -> HttpResult<DocumentRequest> {
         let DocumentCaller(service, claims, id, IgnoredAny) =
             DocumentCaller::from_request_parts(parts, state).await?;
-        let (id, role) = service.auth.authorize_document(&claims, action, id).await?;
+        let (id, approval) = service.auth.authorize_document(&claims, action, id).await?;
         let replicas = state.replicas.clone();
-        Ok(DocumentRequest { replicas, service, claims, id, role, parts: parts.clone(), action })
+        Ok(DocumentRequest { replicas, service, claims, id, approval, parts: parts.clone(), action })
     }
 
     /// Checks the caller's role again. A client can delay its upload until after its access was revoked.
     pub(crate) async fn reauthorize(&mut self) -> HttpResult<()> {
-        self.role =
+        self.approval =
             self.service.auth.authorize(&self.claims, self.action, Resource::Document(&self.id)).await?;
         Ok(())
     }
@@ -121,14 +141,8 @@ impl DocumentRequest {
         Ok(json)
     }
 
-    /// Records in the audit log that the caller has opened the document.
-    pub(crate) async fn record_opening(&self) {
-        self.service.auth.audit.record_opening(&self.claims, &self.id, "API").await;
-    }
-
-    /// Reads from the document's replica, and records that in the audit log.
+    /// Reads from the document's replica.
     pub(crate) async fn read(&self, read: ReadOp, locale: Option<&str>) -> HttpResult<CallResponse> {
-        self.record_opening().await;
         let call = ApiCall::new(&self.claims, locale, ApiTask::Read(read))?;
         Ok(self.replicas.call(&self.id, call).await?)
     }

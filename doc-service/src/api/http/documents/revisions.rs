@@ -8,15 +8,13 @@ use axum::response::IntoResponse;
 use rustidocs_document::api::{Page, Timestamp};
 use rustidocs_document::history::schema::{Changes, HistoryEntry, HistoryReason};
 use rustidocs_document::users::Author;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
-use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
 use shared::limits::VERSION_NAME_BYTES_MAX;
 use utoipa::{IntoParams, ToSchema};
 
 use super::content::ReadContentQuery;
-use super::request::{DocumentRequest, Editor, HistoryReader};
+use super::request::{DocumentRequest, Editor, HistoryReader, VersionRestorer};
 use super::upload::Binary;
 use super::{DocumentPath, response};
 use crate::api::http::layers::conditions::WriteConditions;
@@ -87,15 +85,11 @@ struct NamedRevision {
     params(DocumentPath, PageQuery),
     responses((status = 200, description = "A page of the history.", body = HistoryEntryPage)))]
 pub(crate) async fn list(HistoryReader(request, query): HistoryReader<Paged>) -> HttpResult {
-    request.record_opening().await;
     let DocumentRequest { service, claims, id, .. } = &request;
     let page = query.page().within(id.as_str());
     let limit = page.limit()?;
     let before = page.log_position(LIST)?;
-    let history = versions::history(service)?;
-    let meta = service.info(id).await?;
-    let _permit = service.acquire_work_permit(claims).await?;
-    let entries = history.timeline(&meta).await?.versions(&meta, before, limit + 1, now_ms()).await?;
+    let entries = versions::list(service, claims, id, before, limit + 1).await?;
     Ok(Json(page.cut_page(LIST, entries, |last, _| last.revision.clone())?).into_response())
 }
 
@@ -137,7 +131,6 @@ pub(crate) async fn read(
     HistoryReader(request, query): HistoryReader<ReadContentQuery>,
     path: PathParam<RevisionPath>,
 ) -> HttpResult {
-    request.record_opening().await;
     let Path(RevisionPath { revision }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
     let formats = query.formats(&request.parts.headers)?;
@@ -158,7 +151,6 @@ pub(crate) async fn changes(
     HistoryReader(request, ChangesQuery { base }): HistoryReader<ChangesQuery>,
     path: PathParam<RevisionPath>,
 ) -> HttpResult {
-    request.record_opening().await;
     let Path(RevisionPath { revision }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
     Ok(Json(changes::diff_versions(service, claims, id, revision, base.as_deref()).await?).into_response())
@@ -168,7 +160,10 @@ pub(crate) async fn changes(
 #[utoipa::path(post, path = "/documents/{id}/revisions/{revision}/restore", tag = "history",
     operation_id = "restore_revision", params(DocumentPath, RevisionPath, WriteConditions),
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
-pub(crate) async fn restore(Editor(request, _): Editor, path: PathParam<RevisionPath>) -> HttpResult {
+pub(crate) async fn restore(
+    VersionRestorer(request, _): VersionRestorer,
+    path: PathParam<RevisionPath>,
+) -> HttpResult {
     let Path(RevisionPath { revision }) = &path?;
     let DocumentRequest { service, claims, id, .. } = &request;
     let (after, _, earlier) = versions::state(service, claims, id, revision).await?;
@@ -182,7 +177,10 @@ pub(crate) async fn restore(Editor(request, _): Editor, path: PathParam<Revision
     params(DocumentPath, WriteConditions),
     request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
-pub(crate) async fn revert(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult {
+pub(crate) async fn revert(
+    VersionRestorer(mut request, _): VersionRestorer,
+    body: RequestBody,
+) -> HttpResult {
     let JsonObject(Revert { author, since }) = request.receive(body).await?.parse_json()?;
     let after = since.as_millis().checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: Some(author) };
@@ -190,7 +188,7 @@ pub(crate) async fn revert(Editor(mut request, _): Editor, body: RequestBody) ->
 }
 
 async fn roll_back(request: &DocumentRequest, write: WriteOp, undone: RevertedEdits) -> HttpResult {
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { id, approval, .. } = request;
     // The URL is enough to identify a restore, whose position changes if the revision is `current`.
     let body = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
     let mut call = request.write_call(write, None, &body)?;
@@ -201,6 +199,6 @@ async fn roll_back(request: &DocumentRequest, write: WriteOp, undone: RevertedEd
         Some(author) => format!("reverted edits by {}", author.shown_name("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),
     };
-    service.auth.audit.record(claims, AuditAction::Restored, Some(id), detail).await;
+    approval.done(detail).await;
     Ok(response(answer))
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 
 use super::DocumentPath;
-use super::request::{Deleter, DocumentRequest, Reader};
+use super::request::{DocumentRequest, PermanentDeleter, Reader};
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult};
 use crate::auth::{AuthorizedDocument, Claims};
@@ -84,10 +84,11 @@ pub async fn list(Reader(request, query): Reader<Paged>) -> HttpResult<Json<Root
 #[utoipa::path(delete, path = "/documents/{id}/roots", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
-    Deleter(request, RemoveRootsQuery { name }): Deleter<RemoveRootsQuery>,
+    PermanentDeleter(request, RemoveRootsQuery { name }): PermanentDeleter<RemoveRootsQuery>,
 ) -> HttpResult<StatusCode> {
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { service, claims, id, approval, .. } = request;
     let is_named = name.is_some();
+    let detail = if is_named { "an extra Yjs root" } else { "all extra Yjs roots" };
     let plan = move |kind, document: &[u8]| {
         let may = is_named || other_roots::list(kind, document)?.has_own_content;
         Ok((may, other_roots::removal_updates(kind, document, name.as_deref())?))
@@ -103,6 +104,7 @@ pub async fn remove(
     publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
     // Opening the document rewrites its stored state without the removed data.
     let _ = service.directory.keep_open(&id).await;
+    approval.done(detail).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -5,14 +5,13 @@ use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::redact::Redaction;
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::DocumentPath;
-use super::request::{DocumentRequest, Reader};
+use super::request::{DocumentRequest, Exporter, MetadataReader};
 use crate::api::http::{HttpError, HttpResult, RequestBody};
 use crate::auth::Action;
 use crate::replica::calls::versions;
@@ -41,7 +40,7 @@ pub struct CopyDocumentRequest {
 #[utoipa::path(put, path = "/documents/{id}/star", tag = "documents", operation_id = "star_document",
     params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
-pub async fn star(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+pub async fn star(MetadataReader(request, _): MetadataReader) -> HttpResult<StatusCode> {
     set_mark(request, DocumentMark::Star, true).await
 }
 
@@ -53,7 +52,7 @@ pub async fn star(Reader(request, _): Reader) -> HttpResult<StatusCode> {
 #[utoipa::path(delete, path = "/documents/{id}/star", tag = "documents", operation_id = "unstar_document",
     params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
-pub async fn unstar(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+pub async fn unstar(MetadataReader(request, _): MetadataReader) -> HttpResult<StatusCode> {
     set_mark(request, DocumentMark::Star, false).await
 }
 
@@ -65,7 +64,7 @@ pub async fn unstar(Reader(request, _): Reader) -> HttpResult<StatusCode> {
 #[utoipa::path(put, path = "/documents/{id}/recent", tag = "documents", operation_id = "mark_document_opened",
     params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
-pub async fn opened(Reader(request, _): Reader) -> HttpResult<StatusCode> {
+pub async fn opened(MetadataReader(request, _): MetadataReader) -> HttpResult<StatusCode> {
     set_mark(request, DocumentMark::Opened, true).await
 }
 
@@ -79,9 +78,12 @@ pub async fn opened(Reader(request, _): Reader) -> HttpResult<StatusCode> {
 #[utoipa::path(post, path = "/documents/{id}/copies", tag = "documents", operation_id = "copy_document",
     params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
-pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResult<(StatusCode, Json<Meta>)> {
+pub async fn copy(
+    Exporter(mut request, _): Exporter,
+    body: RequestBody,
+) -> HttpResult<(StatusCode, Json<Meta>)> {
     let new: CopyDocumentRequest = request.receive_json(body).await?;
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { service, claims, id, approval, .. } = request;
     let original = service.info(&id).await?;
     let Meta { kind, title, workspace, folder_id, keep_deleted, line_endings, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
@@ -107,7 +109,7 @@ pub async fn copy(Reader(mut request, _): Reader, body: RequestBody) -> HttpResu
     if let Some(history) = &service.history {
         history.copy_images(&original, &meta, &source).await?;
     }
-    service.auth.audit.record(&claims, AuditAction::Exported, Some(&id), format!("copy {}", meta.id)).await;
+    approval.done(format!("copy {}", meta.id)).await;
     // Finish creating the document even if the client disconnects.
     let made = task::spawn(async move {
         let _held = (turn, space);

@@ -210,7 +210,8 @@ pub(crate) async fn create(
         let outcome = all.await;
         for meta in metas.iter().take(if outcome.is_ok() { 0 } else { count }) {
             // Moving a document to the trash also removes its images, but requires the object store.
-            if service.delete(&meta.id, &claims).await.is_err() {
+            let id = AuthorizedDocument::for_cluster_client(meta.id.clone());
+            if service.delete(&id, &claims).await.is_err() {
                 service.catalog.delete(meta).await?;
             }
         }

@@ -5,7 +5,6 @@ use axum::Json;
 use axum::http::StatusCode;
 use rustidocs_document::api::Page;
 use rustidocs_document::history::schema::{TrashStatus, TrashedDocument};
-use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::task;
 use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
@@ -14,7 +13,7 @@ use super::DocumentPath;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult};
 use crate::auth::folders::FolderTree;
-use crate::auth::{AccessRole, Action, Claims};
+use crate::auth::{AccessDenied, AccessRole, Action, Approval, Claims, Resource};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -33,9 +32,12 @@ type TrashedDocumentPage = Page<TrashedDocument>;
 pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<Json<TrashedDocumentPage>> {
     let _turn = service.acquire_work_permit(&claims).await?;
     let folders = service.auth.folders.tree().await?;
-    let can_restore =
-        |trashed: &TrashedDocument| Action::Delete.is_allowed_for(role(&service, &claims, trashed, &folders));
-    Ok(Json(history(&service)?.trash_page(&query.page(), can_restore).await?))
+    let can_restore = |trashed: &TrashedDocument| {
+        Action::RestoreFromTrash.is_allowed_for(role(&service, &claims, trashed, &folders))
+    };
+    let mut page = history(&service)?.trash_page(&query.page(), can_restore).await?;
+    service.hide_erased_names(page.data.iter_mut().map(|trashed| &mut trashed.by).collect()).await?;
+    Ok(Json(page))
 }
 
 /// Checks whether a document that the caller had access to is in the trash.
@@ -49,9 +51,8 @@ pub async fn list(Caller(service, claims, query): Caller<Paged>) -> HttpResult<J
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
 pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<TrashStatus>> {
     let _permit = service.acquire_work_permit(&claims).await?;
-    let trashed = last_deleted(&service, &claims, &id, Action::Read).await?;
-    let folders = service.auth.folders.tree().await?;
-    let can_restore = Action::Delete.is_allowed_for(role(&service, &claims, &trashed, &folders));
+    let (trashed, approval) = last_deleted(&service, &claims, &id, Action::ReadMetadata).await?;
+    let can_restore = Action::RestoreFromTrash.is_allowed_for(approval.role);
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
 
@@ -63,13 +64,9 @@ pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> H
 #[utoipa::path(post, path = "/trash/{id}/restore", tag = "history", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
 pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<Meta>> {
-    let trashed = last_deleted(&service, &claims, &id, Action::Delete).await?;
-    // Finish restoring the document even if the client disconnects.
-    let restored = task::spawn(async move {
-        let meta = undelete(&service, &claims, &trashed).await?;
-        service.auth.audit.record(&claims, AuditAction::Restored, Some(&meta.id), &meta.title).await;
-        Ok::<_, HttpError>(meta)
-    });
+    let (trashed, approval) = last_deleted(&service, &claims, &id, Action::RestoreFromTrash).await?;
+    // Finish restoring the document even if the request times out.
+    let restored = task::spawn(async move { undelete(&service, &claims, &trashed, &approval).await });
     Ok(Json(restored.await.map_err(HttpError::unavailable)??))
 }
 
@@ -82,9 +79,9 @@ pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> 
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
 pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
     let history = history(&service)?;
-    let trashed = last_deleted(&service, &claims, &id, Action::Delete).await?;
+    let (trashed, approval) = last_deleted(&service, &claims, &id, Action::DeleteForever).await?;
     history.remove_from_trash(&trashed).await?;
-    service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
+    approval.done(&trashed.title).await;
     // The owner can edit again at once, instead of after the next periodic count.
     if let Some(owner) = restored_meta(&trashed, 0)?.budget_holder() {
         let _ = service.count_storage(owner).await;
@@ -103,15 +100,23 @@ fn role(
     service.auth.role_for_deleted_document(claims, &restored_meta(trashed, 0).ok()?, folders)
 }
 
+/// Authorizes an action on the most recently deleted document with this id for which the caller may do it.
 async fn last_deleted(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
     action: Action,
-) -> HttpResult<TrashedDocument> {
+) -> HttpResult<(TrashedDocument, Approval)> {
+    let not_found = || HttpError::new(ErrorCode::NotInTrash, "document not found in your trash");
     let folders = service.auth.folders.tree().await?;
-    let is_allowed =
-        |trashed: &TrashedDocument| action.is_allowed_for(role(service, claims, trashed, &folders));
-    let found = history(service)?.list_trash(Some(id), is_allowed).await?.into_iter().next();
-    found.ok_or_else(|| HttpError::new(ErrorCode::NotInTrash, "document not found in your trash"))
+    let all = history(service)?.list_trash(Some(id), |_| true).await?;
+    let allowed = all.iter().find(|trashed| action.is_allowed_for(role(service, claims, trashed, &folders)));
+    // If none is allowed, the check below records the denial.
+    let trashed = allowed.or(all.first()).ok_or_else(not_found)?;
+
+    let meta = restored_meta(trashed, 0).map_err(|_| not_found())?;
+    match service.auth.authorize(claims, action, Resource::DeletedDocument(&meta)).await {
+        Err(AccessDenied::OutOfScope | AccessDenied::Role(_)) => Err(not_found()),
+        approval => Ok((trashed.clone(), approval?)),
+    }
 }

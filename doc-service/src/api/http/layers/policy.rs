@@ -2,9 +2,11 @@
 
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::Next;
+use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::error_code::ErrorCode;
 use shared::limits::HTTP_BODY_BYTES_MAX;
+use tracing::Instrument;
 
 use super::conditions;
 use crate::api::http::{HttpError, HttpResult};
@@ -60,7 +62,13 @@ pub async fn enforce(State(policy): State<Policy>, mut request: Request, next: N
 
     let is_read = request.method().is_safe();
     let response = timeout(policy.deadline, conditions::enforce(request, next, policy.is_conditional));
-    match response.await {
+    let outcome = if is_read {
+        response.await
+    } else {
+        // A client must not be able to stop a change before it is in the audit log by disconnecting.
+        task::spawn(response.in_current_span()).await.map_err(HttpError::unavailable)?
+    };
+    match outcome {
         Ok(response) => response,
         Err(_) if is_read => Err(HttpError::request_timeout("the request timed out")),
         // A write that has started may continue without its request.
@@ -103,6 +111,28 @@ mod tests {
             let body = Body::from_stream(futures_util::stream::pending::<Result<Bytes, std::io::Error>>());
             assert_eq!(status_for(policy, method, body).await, status);
         }
+    }
+
+    #[tokio::test]
+    async fn write_runs_to_its_end_if_the_client_disconnects() {
+        let (steps, mut done) = tokio::sync::mpsc::channel(2);
+        let resume = std::sync::Arc::new(tokio::sync::Notify::new());
+        let resumed = resume.clone();
+        let handler = async move || {
+            steps.send("changed").await.unwrap();
+            resumed.notified().await;
+            steps.send("logged").await.unwrap();
+        };
+        let router = Router::new().route("/", any(handler));
+        let router = router.layer(from_fn_with_state(Policy::DEFAULT, enforce));
+        let request = Request::builder().method(Method::DELETE).body(Body::empty()).unwrap();
+        let connection = tokio::spawn(TowerToHyperService::new(router).call(request));
+
+        assert_eq!(done.recv().await, Some("changed"));
+        connection.abort();
+        assert!(connection.await.is_err());
+        resume.notify_one();
+        assert_eq!(done.recv().await, Some("logged"));
     }
 
     #[tokio::test]

@@ -158,7 +158,7 @@ impl Agent {
         if let Some(id) = id {
             result["url"] = self.url(&id).into();
             let auth = &self.replicas.service().auth;
-            let authorized = auth.authorize_document(&self.claims, Action::Read, id).await;
+            let authorized = auth.authorize_document(&self.claims, Action::ReadMetadata, id).await;
             // The tool has run, so its result is due even if the agent has just lost access.
             let Ok((id, _)) = authorized else { return Ok(result.to_string()) };
             let visit = self.replicas.call(&id, ApiCall::new(&self.claims, None, ApiTask::Visit)?).await;

@@ -5,11 +5,11 @@ use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::api::Page;
-use rustidocs_document::users::member::AuditAction;
 use shared::error_code::ErrorCode;
 
 use crate::api::http::query::Paged;
-use crate::api::http::{GlobalAdmin, HttpError, HttpResult, JsonBody, PathParam};
+use crate::api::http::{Caller, GlobalAdmin, HttpError, HttpResult, JsonBody, PathParam};
+use crate::auth::{Action, Resource};
 use crate::replica::calls::Problem;
 use crate::store::paging::PageQuery;
 use crate::store::webhooks::{CreateWebhookRequest, Webhook, WebhookError, WebhookStatus};
@@ -37,15 +37,16 @@ pub async fn list(GlobalAdmin(service, _, query): GlobalAdmin<Paged>) -> HttpRes
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
-    GlobalAdmin(service, claims, _): GlobalAdmin,
+    Caller(service, claims, _): Caller,
     body: JsonBody<CreateWebhookRequest>,
 ) -> HttpResult<(StatusCode, Json<Webhook>)> {
+    let approval = service.auth.authorize(&claims, Action::AddWebhook, Resource::Service).await?;
     match service.catalog.webhooks.add(body?.0, &claims).await {
         Ok(webhook) => {
             // The rest of the URL may contain a secret.
             let host = url::Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization());
             let detail = format!("{} to {}", webhook.id, host.unwrap_or_default());
-            service.auth.audit.record(&claims, AuditAction::AddedWebhook, None, detail).await;
+            approval.done(detail).await;
             Ok((StatusCode::CREATED, Json(webhook)))
         }
         Err(WebhookError::Invalid(field, why)) => {
@@ -64,11 +65,12 @@ pub async fn add(
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "remove_webhook",
     params(("id" = String, Path, description = "The webhook ID.")),
     responses((status = 204, description = "Removed successfully.")))]
-pub async fn remove(GlobalAdmin(service, claims, _): GlobalAdmin, id: PathParam) -> HttpResult<StatusCode> {
+pub async fn remove(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
+    let approval = service.auth.authorize(&claims, Action::RemoveWebhook, Resource::Service).await?;
     let Path(id) = id?;
     if !service.catalog.webhooks.remove(&id).await? {
         return Err(HttpError::new(ErrorCode::NoWebhook, "webhook not found"));
     }
-    service.auth.audit.record(&claims, AuditAction::RemovedWebhook, None, id).await;
+    approval.done(id).await;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -4,7 +4,7 @@ use axum::Json;
 use rustidocs_document::users::Access;
 
 use crate::api::http::documents::DocumentPath;
-use crate::api::http::documents::request::Reader;
+use crate::api::http::documents::request::MetadataReader;
 use crate::api::http::{Caller, HttpResult};
 
 /// Returns the caller's access to the document list.
@@ -22,6 +22,6 @@ pub async fn to_workspace(Caller(service, claims, _): Caller) -> HttpResult<Json
 /// Returns the caller's access to a document.
 #[utoipa::path(get, path = "/documents/{id}/access", tag = "sharing", operation_id = "read_document_access",
     params(DocumentPath), responses((status = 200, description = "The caller's permissions.", body = Access)))]
-pub async fn to_document(Reader(request, _): Reader) -> Json<Access> {
-    Json(request.service.auth.access(&request.claims, request.role))
+pub async fn to_document(MetadataReader(request, _): MetadataReader) -> Json<Access> {
+    Json(request.service.auth.access(&request.claims, request.approval.role))
 }

@@ -6,7 +6,7 @@ use axum::Json;
 use futures_util::future::try_join_all;
 use rustidocs_document::api::Page;
 use rustidocs_document::catalog::MetaLookup;
-use rustidocs_document::users::member::{AuditAction, LinkRules};
+use rustidocs_document::users::member::LinkRules;
 use serde::Serialize;
 use shared::names::DocumentId;
 use utoipa::ToSchema;
@@ -96,7 +96,7 @@ pub async fn write_policy(
     Caller(service, claims, _): Caller,
     body: JsonBody<LinkRules>,
 ) -> HttpResult<Json<LinkRules>> {
-    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeLinkPolicy, Resource::Team).await?;
     let new = body?.0;
     if new.max_days.is_some_and(|days| !(1..=DAYS_MAX).contains(&days)) {
         return Err(HttpError::bad_request(format!("`max_days` must be between 1 and {DAYS_MAX}, or null")));
@@ -113,7 +113,7 @@ pub async fn write_policy(
         (true, Some(1)) => "allowed for 1 day".to_owned(),
         (true, Some(days)) => format!("allowed for {days} days"),
     };
-    service.auth.audit.record(&claims, AuditAction::ChangedLinkPolicy, None, detail).await;
+    approval.done(detail).await;
     Ok(Json(new))
 }
 

@@ -6,7 +6,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use futures_util::stream;
 use rustidocs_document::api::{Page, Timestamp};
-use rustidocs_document::users::member::{AuditAction, AuditEntry};
+use rustidocs_document::users::member::AuditEntry;
 use rustidocs_runtime::client::document::LogId;
 use serde::Deserialize;
 use serde_json::json;
@@ -15,6 +15,7 @@ use utoipa::IntoParams;
 
 use crate::api::http::query::Paged;
 use crate::api::http::{GlobalAdmin, HttpResult};
+use crate::auth::{Action, Resource};
 use crate::service::Service;
 use crate::store::audit::{AuditFilter, search};
 use crate::store::catalog::CatalogError;
@@ -66,8 +67,9 @@ pub async fn list(
     responses((status = 200, description = "The audit log entries.", content((String = "text/csv")))))]
 pub async fn export(GlobalAdmin(service, claims, query): GlobalAdmin<AuditQuery>) -> HttpResult {
     let filter = AuditFilter { user: query.user, document: query.document };
+    let approval = service.auth.authorize(&claims, Action::ExportAuditLog, Resource::Service).await?;
     service.auth.audit.flush(true).await;
-    service.auth.audit.record(&claims, AuditAction::Exported, None, "audit log").await;
+    approval.done("audit log").await;
     let (first, next) = csv_page(&service, &filter, None).await?;
     let rest = stream::try_unfold(next, move |before| {
         let (service, filter) = (service.clone(), filter.clone());

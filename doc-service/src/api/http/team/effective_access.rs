@@ -13,7 +13,7 @@ use crate::service::Service;
 /// Returns the action that a caller needs to see who has access. Administrators can see it for anything that
 /// they can share.
 pub(super) fn action_for_reading(claims: &Claims) -> Action {
-    if claims.is_global_admin() { Action::Share } else { Action::Read }
+    if claims.is_global_admin() { Action::Share } else { Action::ReadMetadata }
 }
 
 /// Returns the members whom a preview can name. A service without sign-in has none.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::Path;
-use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
+use rustidocs_document::users::member::{MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 use utoipa::ToSchema;
@@ -13,8 +13,7 @@ use super::members::{MemberPath, is_email};
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::email::CODE_MINUTES;
 use crate::auth::members::{Account, MemberError, Team};
-use crate::auth::{AccessDenied, Claims};
-use crate::auth::{Action, Resource};
+use crate::auth::{AccessDenied, Action, Approval, Claims, Resource};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::outbox::mail::Email;
@@ -59,7 +58,7 @@ pub async fn change(
     body: JsonBody<EmailChange>,
 ) -> HttpResult<Json<EmailChangeStatus>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeMember, Resource::Account(&id)).await?;
     let address = body?.email.trim().to_ascii_lowercase();
     if !is_email(&address) {
         return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));
@@ -75,7 +74,7 @@ pub async fn change(
             Ok((account.member.clone(), replaced))
         };
         let (member, replaced) = service.auth.members.update(set).await?;
-        announce(&service, &claims, member, replaced).await;
+        announce(&service, &approval, member, replaced).await;
     }
     Ok(Json(EmailChangeStatus { needs_code }))
 }
@@ -94,6 +93,7 @@ pub async fn confirm(
     body: JsonBody<EmailConfirmation>,
 ) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
+    let approval = service.auth.authorize(&claims, Action::ChangeMember, Resource::Account(&id)).await?;
     if claims.member() != Some(&id) {
         return Err(AccessDenied::OutOfScope.into());
     }
@@ -107,7 +107,7 @@ pub async fn confirm(
     let Some((member, replaced)) = service.auth.members.update(redeem).await? else {
         return Err(HttpError::bad_request("the code is wrong or has expired"));
     };
-    announce(&service, &claims, member.clone(), replaced).await;
+    announce(&service, &approval, member.clone(), replaced).await;
     Ok(Json(member))
 }
 
@@ -167,11 +167,11 @@ fn sponsors(caller: &Claims, account: &Account) -> BTreeSet<String> {
 }
 
 /// Records a change of address, and notifies the address that was replaced.
-async fn announce(service: &Service, by: &Claims, member: TeamMember, replaced: Option<String>) {
+async fn announce(service: &Service, approval: &Approval, member: TeamMember, replaced: Option<String>) {
     let TeamMember { id, name, email, state, .. } = member;
     let address = email.unwrap_or_default();
     service.auth.broadcast_permission_change(PermissionChange::Sessions(id.clone())).await;
-    service.auth.audit.record(by, AuditAction::ChangedMember, None, format!("{name} ({address})")).await;
+    approval.done(format!("{name} ({address})")).await;
 
     // Before a user has joined, an address is usually replaced because it is a stranger's.
     let (Some(mail), Some(to), MemberState::Active) = (&service.mail, replaced, state) else { return };

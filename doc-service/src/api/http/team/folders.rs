@@ -7,7 +7,6 @@ use rustidocs_document::api::Page;
 use rustidocs_document::catalog::Folder;
 use rustidocs_document::catalog::folders::TEAM_ROOT;
 use rustidocs_document::catalog::sharing::{AccessPreview, EffectiveAccess};
-use rustidocs_document::users::member::AuditAction;
 use serde::Deserialize;
 use shared::names::DEFAULT_WORKSPACE;
 use utoipa::{IntoParams, ToSchema};
@@ -96,7 +95,7 @@ pub async fn list(
     responses((status = 200, description = "The folder.", body = Folder)))]
 pub async fn read(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<Folder>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::Read, Resource::Folder(&id)).await?;
+    service.auth.authorize(&claims, Action::ReadMetadata, Resource::Folder(&id)).await?;
     describe(&*service.auth.folders.tree().await?, &claims, &id)
 }
 
@@ -141,7 +140,9 @@ pub async fn update(
     body: JsonBody<FolderChange>,
 ) -> HttpResult<Json<Folder>> {
     let Path(id) = id?;
-    let role = service.auth.authorize(&claims, Action::Edit, Resource::Folder(&id)).await?;
+    let is_moving = body.as_ref().is_ok_and(|body| body.parent_id.is_some());
+    let action = if is_moving { Action::Move } else { Action::RenameFolder };
+    let approval = service.auth.authorize(&claims, action, Resource::Folder(&id)).await?;
     let FolderChange { name, parent_id } = body?.0;
     if name.is_none() && parent_id.is_none() {
         return Err(HttpError::bad_request("the request body must include a name or a parent_id"));
@@ -158,9 +159,8 @@ pub async fn update(
     };
     let (old_path, tree) = service.change_folder_access(change).await?;
     service.announce_folders(&tree, &Place::Folder(id.clone()));
-    let action = if parent_id.is_some() { AuditAction::Moved } else { AuditAction::ChangedFolder };
-    service.auth.audit.record(&claims, action, None, format!("{old_path}/ → {}/", tree.path(&id))).await;
-    let folder = tree.describe(&id, tree.role(&claims, &id).unwrap_or(role));
+    approval.done(format!("{old_path}/ → {}/", tree.path(&id))).await;
+    let folder = tree.describe(&id, tree.role(&claims, &id).unwrap_or(approval.role));
     Ok(Json(folder.ok_or(AccessDenied::OutOfScope)?))
 }
 
@@ -173,9 +173,9 @@ pub async fn update(
     params(FolderPath), responses((status = 204, description = "The folder was deleted.")))]
 pub async fn delete(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::Edit, Resource::Folder(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::DeleteFolder, Resource::Folder(&id)).await?;
     let path = service.delete_folder(&claims, &id).await?;
-    service.auth.audit.record(&claims, AuditAction::Deleted, None, format!("{path}/")).await;
+    approval.done(format!("{path}/")).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -226,7 +226,7 @@ pub async fn update_sharing(
     body: JsonBody<SharingChange>,
 ) -> HttpResult<StatusCode> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::Share, Resource::Folder(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::Share, Resource::Folder(&id)).await?;
     service.auth.authorize(&claims, Action::ViewTeam, Resource::Team).await?;
     let change = body?.0;
     let team = service.auth.members.team().await?;
@@ -236,11 +236,7 @@ pub async fn update_sharing(
     let (new, is_restricted) = own_settings(&tree, &id)?;
     let path = tree.path(&id);
     let title = if is_restricted { format!("{path}/ (restricted)") } else { format!("{path}/") };
-    service
-        .auth
-        .audit
-        .record(&claims, AuditAction::Shared, None, sharing::describe(&team, &title, &new))
-        .await;
+    approval.done(sharing::describe(&team, &title, &new)).await;
     let event = Event {
         claims: &claims,
         guest_name: None,
@@ -269,7 +265,7 @@ pub async fn preview(
 ) -> HttpResult<Json<AccessPreview>> {
     let Path(id) = id?;
     let is_sharing = body.as_ref().is_ok_and(|body| matches!(body.0, PlannedChange::Sharing(_)));
-    let action = if is_sharing { Action::Share } else { Action::Edit };
+    let action = if is_sharing { Action::Share } else { Action::Move };
     service.auth.authorize(&claims, action, Resource::Folder(&id)).await?;
     let team = effective_access::team_for_preview(&service, &claims).await?;
     let old = service.auth.folders.tree().await?;

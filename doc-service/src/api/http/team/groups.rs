@@ -5,7 +5,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::api::Page;
-use rustidocs_document::users::member::{AuditAction, Group};
+use rustidocs_document::users::member::Group;
 use serde::Deserialize;
 use shared::error_code::ErrorCode;
 use shared::names::DEFAULT_WORKSPACE;
@@ -15,7 +15,7 @@ use super::members::check_name;
 use crate::api::http::query::Paged;
 use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::members::{MemberError, Team};
-use crate::auth::{Action, Claims, Resource};
+use crate::auth::{Action, Approval, Claims, Resource};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::paging::PageQuery;
@@ -77,7 +77,7 @@ pub async fn create(
     Caller(service, claims, _): Caller,
     body: JsonBody<NewGroup>,
 ) -> HttpResult<(StatusCode, Json<Group>)> {
-    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeGroup, Resource::Team).await?;
     let NewGroup { name, provider_group } = body?.0;
     check_name(&name)?;
     if let Some(provider_group) = &provider_group {
@@ -91,7 +91,7 @@ pub async fn create(
     };
     let group = service.auth.members.update(add).await?;
     let origin = provider_group.map(|name| format!(" from {name}")).unwrap_or_default();
-    announce(&service, &claims, format!("{} (created{origin})", group.name)).await;
+    announce(&service, &approval, format!("{} (created{origin})", group.name)).await;
     Ok((StatusCode::CREATED, Json(group)))
 }
 
@@ -108,16 +108,12 @@ pub async fn rename(
     id: PathParam,
     body: JsonBody<GroupChange>,
 ) -> HttpResult<Json<Group>> {
-    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeGroup, Resource::Team).await?;
     let Path(id) = id?;
     let name = body?.name.trim().to_owned();
     check_name(&name)?;
     let old = service.auth.members.update(|team| team.rename_group(&id, &name)).await?;
-    service
-        .auth
-        .audit
-        .record(&claims, AuditAction::ChangedGroup, None, format!("{} → {name}", old.name))
-        .await;
+    approval.done(format!("{} → {name}", old.name)).await;
     Ok(Json(Group { name, ..old }))
 }
 
@@ -129,11 +125,11 @@ pub async fn rename(
 #[utoipa::path(delete, path = "/groups/{id}", tag = "team", operation_id = "delete_group", params(GroupPath),
     responses((status = 204, description = "The group was deleted.")))]
 pub async fn delete(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
-    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeGroup, Resource::Team).await?;
     let Path(id) = id?;
     let group =
         service.auth.members.update(|team| team.groups.remove(&id).ok_or(MemberError::UnknownGroup)).await?;
-    announce(&service, &claims, format!("{} (deleted)", group.name)).await;
+    announce(&service, &approval, format!("{} (deleted)", group.name)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -175,12 +171,12 @@ async fn set_membership(
     path: PathParam<(String, String)>,
     belongs: bool,
 ) -> HttpResult<StatusCode> {
-    service.auth.authorize(claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(claims, Action::ChangeGroup, Resource::Team).await?;
     let Path((id, member)) = path?;
     let (group, member) =
         service.auth.members.update(|team| team.set_membership(&id, &member, belongs)).await?;
     let change = if belongs { "added" } else { "removed" };
-    announce(service, claims, format!("{group} ({change} {member})")).await;
+    announce(service, &approval, format!("{group} ({change} {member})")).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -198,8 +194,8 @@ fn check_provider_group(service: &Service, name: &str) -> HttpResult<()> {
 }
 
 /// Records a change, and updates open connections and document lists.
-async fn announce(service: &Service, claims: &Claims, detail: String) {
+async fn announce(service: &Service, approval: &Approval, detail: String) {
     service.auth.broadcast_permission_change(PermissionChange::All).await;
     ChangeTopic::List(DEFAULT_WORKSPACE).publish(&service.client);
-    service.auth.audit.record(claims, AuditAction::ChangedGroup, None, detail).await;
+    approval.done(detail).await;
 }

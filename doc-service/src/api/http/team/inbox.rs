@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::api::Page;
 use rustidocs_document::users::Author;
-use rustidocs_document::users::member::{AuditAction, InboxItem, InboxKind};
+use rustidocs_document::users::member::{InboxItem, InboxKind};
 use serde::Deserialize;
 use shared::error_code::ErrorCode;
 use shared::names::DEFAULT_WORKSPACE;
@@ -123,6 +123,7 @@ pub async fn request_access(
     body: JsonBody<AccessRequest>,
 ) -> HttpResult<StatusCode> {
     member(&claims)?;
+    let approval = service.auth.authorize(&claims, Action::RequestAccess, Resource::Team).await?;
     let role = Some(body?.role.min(claims.role).min(AccessRole::Write));
     let team = service.auth.members.team().await?;
     let folders = service.auth.folders.tree().await?;
@@ -152,7 +153,7 @@ pub async fn request_access(
             text: "",
         };
         service.notify(event, owner.map_or(recipients, |owner| vec![owner])).await;
-        service.auth.audit.record(&claims, AuditAction::RequestedAccess, Some(&id), &meta.title).await;
+        approval.concerning(Some(&id)).done(&meta.title).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,7 +7,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::api::{Page, Timestamp};
-use rustidocs_document::users::member::{AuditAction, LinkRules};
+use rustidocs_document::users::member::LinkRules;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::all_links::rules;
 use super::members::check_name;
 use crate::api::http::documents::DocumentPath;
-use crate::api::http::documents::request::{DocumentRequest, LinkCreator, Manager};
+use crate::api::http::documents::request::{DocumentRequest, LinkCreator, LinkRevoker, Manager};
 use crate::api::http::patch;
 use crate::api::http::query::Paged;
 use crate::api::http::{HttpError, HttpResult, PathParam, RequestBody};
@@ -231,7 +231,7 @@ pub async fn create(
 ) -> HttpResult<(StatusCode, Json<CreateLinkResponse>)> {
     require_links(&request.service)?;
     let CreateLinkRequest { role, name, expires_in } = request.receive_json(body).await?;
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { service, claims, id, approval, .. } = request;
     let role = parse_role(&role)?;
     name.as_deref().map_or(Ok(()), check_name)?;
     let created = now_secs();
@@ -248,7 +248,7 @@ pub async fn create(
         HttpError::new(ErrorCode::TooManyLinks { limit: DOCUMENT_LINKS_MAX }, message)
     })?;
     let detail = format!("{title}: {}", describe(&link));
-    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
+    approval.done(detail).await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
     let scope = TokenScope::Document((*id).clone());
     let link_id = Some(link.id.clone());
@@ -284,12 +284,12 @@ pub async fn change(
     require_links(&request.service)?;
     let Path(LinkPath { link }) = path?;
     let body = request.receive_json(body).await?;
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { service, claims, id, approval, .. } = request;
     let current = LinkResponse::from(service.auth.links.find(&id, &link).await?.ok_or_else(link_not_found)?);
     let UpdateLinkRequest { role } = patch::parse(body, &current, &["role"], &["address"])?;
     let role = parse_role(&role)?;
     let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(link_not_found)?;
-    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), describe(&changed)).await;
+    approval.done(describe(&changed)).await;
     Ok(Json(changed.into()))
 }
 
@@ -301,14 +301,17 @@ pub async fn change(
 #[utoipa::path(delete, path = "/documents/{id}/links/{link}", tag = "sharing", operation_id = "revoke_link",
     params(DocumentPath, LinkPath),
     responses((status = 204, description = "The link was revoked.")))]
-pub async fn revoke(Manager(request, _): Manager, path: PathParam<LinkPath>) -> HttpResult<StatusCode> {
+pub async fn revoke(
+    LinkRevoker(request, _): LinkRevoker,
+    path: PathParam<LinkPath>,
+) -> HttpResult<StatusCode> {
     require_links(&request.service)?;
     let Path(LinkPath { link }) = path?;
-    let DocumentRequest { service, claims, id, .. } = request;
+    let DocumentRequest { service, id, approval, .. } = request;
     if !service.auth.revoke_link(&id, &link).await? {
         return Err(link_not_found());
     }
-    service.auth.audit.record(&claims, AuditAction::RevokedLink, Some(&id), format!("link {link}")).await;
+    approval.done(format!("link {link}")).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

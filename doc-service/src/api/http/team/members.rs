@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::api::Page;
-use rustidocs_document::users::member::{AuditAction, Budget, BudgetUsage, MemberState, TeamMember};
+use rustidocs_document::users::member::{Budget, BudgetUsage, MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 use shared::limits::{INVITATION_DAYS, PERSON_BYTES_MAX};
@@ -18,7 +18,7 @@ use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
 use crate::auth::folders::FolderTree;
 use crate::auth::members::{Account, MemberCredential, MemberError, Team};
-use crate::auth::{AccessRole, Action, Claims, Resource, address};
+use crate::auth::{AccessRole, Action, Approval, Claims, Resource, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -116,7 +116,7 @@ pub async fn add(
     Caller(service, claims, _): Caller,
     body: JsonBody<CreateMemberRequest>,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
-    service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
+    let approval = service.auth.authorize(&claims, Action::Invite, Resource::Team).await?;
     let CreateMemberRequest { name, email, role, program } = body?.0;
     check_name(&name)?;
     if email.as_ref().is_some_and(|email| program || !is_email(email)) {
@@ -127,7 +127,7 @@ pub async fn add(
     if service.is_sso_required() && !program && email.is_none() {
         return Err(HttpError::bad_request("single sign-on is required, so a user needs an email address"));
     }
-    issue_credential(&service, &claims, |team| {
+    issue_credential(&service, &claims, &approval, |team| {
         team.check_name(&name, "", true)?;
         let (state, pass) = match program {
             true => (MemberState::Program, MemberCredential::default()),
@@ -155,8 +155,8 @@ pub async fn invite(
     id: PathParam,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
-    issue_credential(&service, &claims, |team| {
+    let approval = service.auth.authorize(&claims, Action::Invite, Resource::Account(&id)).await?;
+    issue_credential(&service, &claims, &approval, |team| {
         let pass = invitation(team, &claims)?;
         let account = team.account(&id)?;
         match account.member.state {
@@ -189,7 +189,7 @@ pub async fn change(
     body: JsonBody<PatchBody>,
 ) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::ChangeMember, Resource::Account(&id)).await?;
     let body = body?.0;
     let current = service.auth.members.team().await?.account(&id)?.member.clone();
     // An administrator's retry must complete an earlier request, even if the member has already changed.
@@ -198,7 +198,7 @@ pub async fn change(
     let MemberChange { name, role, suspended, budget } = patch::parse(body, &current, kept, &[])?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() || suspended.is_some() {
-        require_admin_not_self(&service, &claims, &id).await?;
+        authorize_for_other_member(&service, &claims, Action::ChangeMember, &id).await?;
     }
     if let Some(Budget { jobs, requests_per_second, memory_mib, storage_mib }) = budget {
         service.auth.authorize(&claims, Action::ManageTeam, Resource::Team).await?;
@@ -223,7 +223,7 @@ pub async fn change(
         service.auth.broadcast_permission_change(PermissionChange::All).await;
     }
     if old != member {
-        service.auth.audit.record(&claims, AuditAction::ChangedMember, None, describe(&old, &member)).await;
+        approval.done(describe(&old, &member)).await;
     }
     if (role.is_some() || suspended.is_some()) && (member.role != AccessRole::Admin || member.suspended) {
         service.catalog.webhooks.remove_added_by(&id).await?;
@@ -257,7 +257,7 @@ pub async fn remove(
     id: PathParam,
 ) -> HttpResult<StatusCode> {
     let Path(id) = id?;
-    require_admin_not_self(&service, &claims, &id).await?;
+    let approval = authorize_for_other_member(&service, &claims, Action::RemoveMember, &id).await?;
     let new_owner = query.new_owner.or_else(|| claims.member().map(str::to_owned));
     let remove = |team: &mut Team| {
         let account = team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?;
@@ -274,7 +274,7 @@ pub async fn remove(
     };
     let detail = service.auth.members.update(remove).await?;
     service.auth.broadcast_permission_change(PermissionChange::All).await;
-    service.auth.audit.record(&claims, AuditAction::RemovedMember, None, detail).await;
+    approval.done(detail).await;
     service.catalog.webhooks.remove_added_by(&id).await?;
     if let Some(new_owner) = new_owner {
         let hand_over = |tree: &mut FolderTree| {
@@ -303,14 +303,14 @@ pub async fn remove(
     params(MemberPath), responses((status = 204, description = "The member's data was erased.")))]
 pub async fn erase(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
     let Path(id) = id?;
-    require_admin_not_self(&service, &claims, &id).await?;
+    let approval = authorize_for_other_member(&service, &claims, Action::EraseMember, &id).await?;
     service
         .auth
         .members
         .update(|team| team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?.erase())
         .await?;
     service.erase_from_comments(&id).await?;
-    service.auth.audit.record(&claims, AuditAction::ErasedMember, None, "").await;
+    approval.done("").await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -324,7 +324,7 @@ pub async fn erase(Caller(service, claims, _): Caller, id: PathParam) -> HttpRes
     responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
 pub async fn usage(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<BudgetUsage>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    service.auth.authorize(&claims, Action::ViewAccount, Resource::Account(&id)).await?;
     service.auth.members.team().await?.account(&id)?;
     let storage_bytes = service.count_storage(&id).await?;
     let memory_bytes = service.memory.owners.get(&id).memory.load(Ordering::Relaxed) as u64;
@@ -371,13 +371,14 @@ async fn mail_invitation(service: &Service, by: &Claims, member: &TeamMember, in
 async fn issue_credential(
     service: &Service,
     claims: &Claims,
+    approval: &Approval,
     issue: impl Fn(&mut Team) -> Result<(TeamMember, String, MemberCredential), MemberError>,
 ) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let issued = service.auth.members.update(issue).await?;
     let token = service.auth.sign_credential(&issued);
     let (member, id, pass) = issued;
     let detail = format!("{} ({})", member.name, member.role);
-    service.auth.audit.record(claims, AuditAction::Invited, None, detail).await;
+    approval.done(detail).await;
     service.auth.wait_saved().await;
     let mailed = pass.is_mailed && mail_invitation(service, claims, &member, id).await;
     let address = token.as_deref().filter(|_| pass.is_invitation).map(address::invitation);
@@ -389,15 +390,20 @@ async fn issue_credential(
 
 /// Checks that the caller is an administrator and is not modifying their own account. This ensures that there
 /// is always at least one administrator.
-async fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> HttpResult<()> {
-    service.auth.authorize(claims, Action::ManageTeam, Resource::Team).await?;
+async fn authorize_for_other_member(
+    service: &Service,
+    claims: &Claims,
+    action: Action,
+    member: &str,
+) -> HttpResult<Approval> {
+    let approval = service.auth.authorize(claims, action, Resource::Team).await?;
     if claims.member() == Some(member) {
         Err(HttpError::new(
             ErrorCode::OwnAccount,
             "you cannot perform this action on your own account: ask another administrator",
         ))
     } else {
-        Ok(())
+        Ok(approval)
     }
 }
 

@@ -10,7 +10,7 @@ use axum::http::header::{CACHE_CONTROL, LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use rustidocs_document::api::{Page, Timestamp};
-use rustidocs_document::users::member::{AuditAction, MemberSession, TeamMember};
+use rustidocs_document::users::member::{MemberSession, TeamMember};
 use rustidocs_oidc::{SignedIn, Transport};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
@@ -195,7 +195,7 @@ pub async fn sign_out(
     let ended = async {
         let Caller(_, claims, _) = caller?;
         let (id, pass) = claims
-            .member()
+            .signed_in_member()
             .zip(claims.pass.as_ref())
             .ok_or_else(|| HttpError::conflict("not a session token"))?;
         end_session(&service, &claims, id, pass).await
@@ -216,7 +216,7 @@ pub async fn list(
     id: PathParam,
 ) -> HttpResult<Json<SessionList>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    service.auth.authorize(&claims, Action::ViewAccount, Resource::Account(&id)).await?;
     let account = service.auth.members.team().await?.account(&id)?.clone();
     let (can_sign_in, passes) = (service.can_sign_in(&account), account.passes);
     let sessions =
@@ -246,11 +246,11 @@ pub async fn end(
     path: PathParam<(String, String)>,
 ) -> HttpResult<StatusCode> {
     let Path((id, session)) = path?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
     end_session(&service, &claims, &id, &session).await
 }
 
 async fn end_session(service: &Service, by: &Claims, id: &str, session: &str) -> HttpResult<StatusCode> {
+    let approval = service.auth.authorize(by, Action::EndSession, Resource::Account(id)).await?;
     let end = |team: &mut Team| {
         let account = team.account(id)?;
         // A stolen session could return through an invitation or a personal token that it created.
@@ -264,7 +264,7 @@ async fn end_session(service: &Service, by: &Claims, id: &str, session: &str) ->
     let name = service.auth.members.update(end).await?;
     service.auth.broadcast_permission_change(PermissionChange::Sessions(id.to_owned())).await;
     let detail = if by.member() == Some(id) { String::new() } else { name };
-    service.auth.audit.record(by, AuditAction::SignedOut, None, detail).await;
+    approval.done(detail).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -319,8 +319,7 @@ pub async fn oidc(
         }
         Err(why) => {
             let why = &why[..why.floor_char_boundary(300)];
-            let claims = Claims { from, ..Claims::unrestricted() };
-            service.auth.audit.record(&claims, AuditAction::SignInFailed, None, why).await;
+            service.auth.audit.record_failed_sign_in(from, why).await;
             (StatusCode::FORBIDDEN, format!("Sign-in failed: {why}.\n")).into_response()
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::http::StatusCode;
 use rustidocs_document::catalog::sharing::{APPLICATIONS, AccessPreview, EffectiveAccess};
-use rustidocs_document::users::member::{AuditAction, InboxKind};
+use rustidocs_document::users::member::InboxKind;
 use serde::Deserialize;
 use shared::error_code::ErrorCode;
 use shared::limits::DOCUMENT_PEOPLE_MAX;
@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use super::effective_access::{self, member_roles};
 use crate::api::http::documents::DocumentPath;
 use crate::api::http::documents::request::Manager;
-use crate::api::http::{DocumentCaller, GlobalAdmin, HttpError, HttpResult, JsonBody};
+use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody};
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::folders::{FolderTree, Place};
 use crate::auth::members::Team;
@@ -124,8 +124,8 @@ pub async fn preview(
     body: JsonBody<PlannedChange>,
 ) -> HttpResult<Json<AccessPreview>> {
     let is_sharing = body.as_ref().is_ok_and(|body| matches!(body.0, PlannedChange::Sharing(_)));
-    let action = if is_sharing { Action::Share } else { Action::Edit };
-    let role = service.auth.authorize(&claims, action, Resource::Document(&id)).await?;
+    let action = if is_sharing { Action::Share } else { Action::Move };
+    let role = service.auth.authorize(&claims, action, Resource::Document(&id)).await?.role;
     let team = effective_access::team_for_preview(&service, &claims).await?;
     let tree = service.auth.folders.tree().await?;
     let old = tree.locate(service.info(&id).await?);
@@ -191,7 +191,7 @@ pub(super) async fn share_document(
     for _ in 0..SHARE_TRIES {
         // The settings are read before the role is checked, and only replaced if they are still the same.
         let old = service.info(id).await?;
-        service.auth.authorize(claims, Action::Share, Resource::Document(id)).await?;
+        let approval = service.auth.authorize(claims, Action::Share, Resource::Document(id)).await?;
         service.auth.authorize(claims, Action::ViewTeam, Resource::Team).await?;
         let team = service.auth.members.team().await?;
         let tree = service.auth.folders.tree().await?;
@@ -215,7 +215,7 @@ pub(super) async fn share_document(
         };
 
         let detail = describe(&team, &new.title, &new.sharing);
-        service.auth.audit.record(claims, AuditAction::Shared, Some(id), detail).await;
+        approval.done(detail).await;
         let event =
             Event { claims, guest_name: None, document: Some(id), folder: None, title: &new.title, text: "" };
         notify_new_members(service, &team, event, &located.sharing, &new.sharing).await;
@@ -268,9 +268,10 @@ fn with_sharing(
 /// Fails if the caller is not a global administrator, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/quarantine", tag = "sharing", operation_id = "release_quarantine",
     responses((status = 204, description = "No document is quarantined any more.")))]
-pub async fn release_all(GlobalAdmin(service, claims, _): GlobalAdmin) -> HttpResult<StatusCode> {
+pub async fn release_all(Caller(service, claims, _): Caller) -> HttpResult<StatusCode> {
+    let approval = service.auth.authorize(&claims, Action::ReleaseQuarantine, Resource::Service).await?;
     service.release_quarantine().await?;
-    service.auth.audit.record(&claims, AuditAction::Shared, None, "all quarantined documents").await;
+    approval.done("all quarantined documents").await;
     Ok(StatusCode::NO_CONTENT)
 }
 

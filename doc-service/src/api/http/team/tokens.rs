@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::api::{Page, Timestamp};
-use rustidocs_document::users::member::{AuditAction, PersonalToken};
+use rustidocs_document::users::member::PersonalToken;
 use serde::{Deserialize, Serialize};
 use shared::error_code::ErrorCode;
 use shared::names::DocumentId;
@@ -94,7 +94,7 @@ pub async fn list(
     id: PathParam,
 ) -> HttpResult<Json<PersonalTokenPage>> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    service.auth.authorize(&claims, Action::ViewAccount, Resource::Account(&id)).await?;
     let passes = service.auth.members.team().await?.account(&id)?.passes.clone();
     let tokens =
         passes.into_iter().filter(|(_, pass)| pass.is_valid()).filter_map(|(id, pass)| describe(id, pass));
@@ -117,7 +117,7 @@ pub async fn create(
     body: JsonBody<NewPersonalToken>,
 ) -> HttpResult<(StatusCode, Json<IssuedPersonalToken>)> {
     let Path(id) = id?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::CreateToken, Resource::Account(&id)).await?;
     let Some(session) = claims.pass.as_deref().filter(|_| claims.member() == Some(&id)) else {
         return Err(HttpError::new(ErrorCode::Forbidden, "members can only create tokens for themselves"));
     };
@@ -127,7 +127,7 @@ pub async fn create(
     let issued = service.auth.members.update(issue).await?;
     let token = service.auth.sign_credential(&issued);
     let detail = format!("{} ({})", limits.name, limits.role);
-    service.auth.audit.record(&claims, AuditAction::CreatedToken, None, detail).await;
+    approval.done(detail).await;
     service.auth.wait_saved().await;
 
     let (_, token_id, pass) = issued;
@@ -150,7 +150,7 @@ pub async fn revoke(
     path: PathParam<(String, String)>,
 ) -> HttpResult<StatusCode> {
     let Path((id, token)) = path?;
-    service.auth.authorize(&claims, Action::ManageAccount, Resource::Account(&id)).await?;
+    let approval = service.auth.authorize(&claims, Action::RevokeToken, Resource::Account(&id)).await?;
     let remove = |team: &mut Team| {
         let account = team.account(&id)?;
         let Some(limits) = account.passes.get(&token).and_then(|pass| pass.token.clone()) else {
@@ -162,7 +162,7 @@ pub async fn revoke(
     let revoked = service.auth.members.update(remove).await?;
     service.auth.broadcast_permission_change(PermissionChange::Sessions(id)).await;
     if let Some(detail) = revoked {
-        service.auth.audit.record(&claims, AuditAction::RevokedToken, None, detail).await;
+        approval.done(detail).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }

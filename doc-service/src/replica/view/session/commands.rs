@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use rustidocs_calc::view::print::PrintedPage;
 use rustidocs_document::users::Author;
+use rustidocs_document::users::collaborator::without_guest_mark;
 use rustidocs_editor::outcome::ClipboardContent;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::{Command, CommandNotice, CommandOutcome, Gesture, Operation, RangeRef};
@@ -91,7 +92,7 @@ impl SheetSession {
         }
 
         let mut author = client.author.clone();
-        author.name.get_or_insert_with(|| client.user.name.clone());
+        author.name.get_or_insert_with(|| without_guest_mark(&client.user.name).to_owned());
         self.publish(edit, &author);
         Ok(())
     }

@@ -156,7 +156,7 @@ impl SheetSession {
 
         self.joined += 1;
         let id = SheetClientId(self.joined);
-        let person = Collaborator::new("", None);
+        let person = Collaborator::new(&author.shown_name(""), None);
         let user = EditorUser {
             id: AuthorId(id.0),
             role: role(permissions),

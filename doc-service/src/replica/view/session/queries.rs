@@ -78,7 +78,7 @@ impl SheetSession {
                 client.stale.charts |= std::mem::replace(&mut client.pictures.is_dark, dark) != dark;
                 let person = Collaborator::new(&client.author.shown_name(&name), color.as_deref())
                     .with_identity(client.author.id.as_deref(), device.as_deref());
-                client.user.name = Collaborator::new(&name, None).name;
+                client.user.name.clone_from(&person.name);
                 self.people.update(client.awareness_id, |present| present.person = person);
                 client.user.context.year = year;
                 if let Some(locale) = locale {
