@@ -7,7 +7,6 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::{Address, Client, ClientError};
-use rustidocs_runtime::net::TcpListener;
 use rustidocs_runtime::nonblocking::or_pending;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
@@ -104,7 +103,7 @@ pub async fn run_until(
     let certificate = settings.tls.clone().map(Certificate::read).transpose()?.map(Arc::new);
     let renewing = or_pending(certificate.clone().map(Certificate::reload_loop));
     let listen = settings.listen;
-    let listener = TcpListener::bind(listen)
+    let listener = listener::bind(listen)
         .await
         .map_err(|error| StartError::System { what: format!("listening on {listen}"), error })?;
     let address = listener.local_addr().unwrap_or(listen);

@@ -1,6 +1,8 @@
 //! Accepts connections and serves HTTP. Enforces a connection limit, as well as a timeout and a size limit
 //! for request headers.
 
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
 use axum::Router;
@@ -10,6 +12,7 @@ use hyper_util::service::TowerToHyperService;
 use rustidocs_runtime::net::{TcpListener, TcpStream};
 use rustidocs_runtime::task::{self, JoinSet};
 use rustidocs_runtime::time::{Duration, sleep};
+use rustix::io::Errno;
 use shared::limits::HTTP_HEAD_BYTES_MAX;
 
 use super::admission::{Admission, ConnectionLimits};
@@ -24,6 +27,21 @@ const HEAD_DEADLINE: Duration = Duration::from_secs(10);
 /// Delay after a failed accept. If the process has run out of file descriptors, it has to wait for other
 /// connections to close.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Listens on an address. `[::]` stands for all IPv6 and IPv4 addresses, even on a system without IPv6.
+///
+/// # Errors
+///
+/// Fails if the address is in use, is not local, or requires privileges.
+pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
+    let lacks_ipv6 = |error: &io::Error| Errno::from_io_error(error) == Some(Errno::AFNOSUPPORT);
+    match TcpListener::bind(address).await {
+        Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && lacks_ipv6(&error) => {
+            TcpListener::bind(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port())).await
+        }
+        outcome => outcome,
+    }
+}
 
 /// Serves connections until dropped, over TLS if there is a certificate. `files` is the process's open file
 /// limit.

@@ -1,6 +1,6 @@
 //! Sends requests to a service the way a monitoring system or a browser would.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use bytes::Bytes;
 use hyper::http::request::Builder;
@@ -21,7 +21,8 @@ pub(super) async fn check_local_health(
     tls: Option<&CertificateFiles>,
 ) -> Result<(), Failure> {
     if listen.ip().is_unspecified() {
-        listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+        // `[::]` includes IPv4, and a container often has no IPv6 loopback address.
+        listen.set_ip(Ipv4Addr::LOCALHOST.into());
     }
     let url = Url::parse(&format!("http{}://{listen}/healthz", if tls.is_some() { "s" } else { "" }))?;
     let trusting = |authorities| Encryption { authorities, any_host: true, ..Encryption::default() };
