@@ -1,5 +1,5 @@
 //! Logs the rename of a large collection to another slot in constant time
-//! (`docs/decisions/linked-renames.md`).
+//! (`docs/decisions/logged-effects.md`).
 //!
 //! Instead of the value, the log gets a *link*: [`RENAME_OUT`] in the old slot and [`RENAME_IN`] in the new
 //! one. The new slot then depends on the old slot's log, which only recovery can handle. Anything else that

@@ -1,5 +1,5 @@
 //! `CLUSTER RELAY`: turns a client's connection into a tunnel to another node, for clients that cannot reach
-//! that node directly. See `docs/decisions/relay.md`.
+//! that node directly. See `docs/decisions/partial-failures.md`.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Groups of members (`docs/decisions/groups.md`).
+//! Groups of members (`docs/decisions/members.md`).
 //!
 //! Each member's record lists their groups, so a permission check reads nothing else. Sharing settings name a
 //! group by its id, as they name a member.

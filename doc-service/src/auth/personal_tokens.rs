@@ -1,4 +1,4 @@
-//! Tokens that members create for their scripts and agents (`docs/decisions/personal-tokens.md`).
+//! Tokens that members create for their scripts and agents (`docs/decisions/members.md`).
 //!
 //! A personal token is one of its owner's credentials, like a session. It has whatever access its owner has
 //! at the moment, up to a role and for a list of documents. It can neither share nor manage an account.

@@ -1,4 +1,4 @@
-//! Keeps accounts in step with the identity provider (`docs/decisions/provider-checks.md`).
+//! Keeps accounts in step with the identity provider (`docs/decisions/members.md`).
 //!
 //! The provider does not report changes. The service therefore keeps each member's refresh token, and uses it
 //! to ask whether they still have an account, and what their address and groups are.

@@ -1,5 +1,5 @@
 //! A second record of revoked access, which outlives a repair or a restore of the cluster
-//! (`docs/decisions/share-link-revocation.md`).
+//! (`docs/decisions/members.md`).
 //!
 //! A revocation is the id of a link, a member, a member's credential, or a version of a member's role or
 //! of sharing settings. It waits in the set `docs:revocations` until it is in the object store.

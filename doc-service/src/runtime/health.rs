@@ -1,4 +1,5 @@
-//! The health model behind `/healthz`, `/metrics`, `/cluster` and `doctor` (`docs/decisions/health.md`).
+//! The health model behind `/healthz`, `/metrics`, `/cluster` and `doctor`
+//! (`docs/decisions/partial-failures.md`).
 //!
 //! A single task runs all checks. It reads the primaries' settings every few seconds. On request, it also
 //! queries every node and verifies that each shard can save a write. Concurrent callers share one check, and

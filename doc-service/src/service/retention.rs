@@ -1,5 +1,5 @@
 //! The periodic review of all histories, which expires old versions and counts the storage that remains
-//! (`docs/decisions/retention.md`).
+//! (`docs/decisions/history.md`).
 
 use std::convert::Infallible;
 

@@ -1,4 +1,5 @@
-//! Evaluates the formulas of conditional formats for visible cells (`docs/decisions/visible-formats.md`).
+//! Evaluates the formulas of conditional formats for visible cells
+//! (`docs/decisions/formula-process-isolation.md`).
 //!
 //! A separate engine receives the values that the rules read, as constants. It also gets an extra sheet for
 //! each rule, with a copy of the formula in every visible cell that the rule covers.

@@ -2,7 +2,7 @@
 //!
 //! What a gesture does depends on the active cell, on what the user currently sees, or on the user's
 //! clipboard, undo history or personal filter. The web app's view lags by a round trip
-//! (`docs/decisions/type-ahead.md`), so it cannot work out the result itself. Gestures are not part of the
+//! (`docs/decisions/one-editor.md`), so it cannot work out the result itself. Gestures are not part of the
 //! public API: a [`Command`] never deserializes to one, except through [`Command::from_app`].
 
 use rustidocs_sheet::Axis;

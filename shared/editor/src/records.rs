@@ -1,5 +1,5 @@
 //! Records: the rows of a table or plain list, addressed by id and column name
-//! (`docs/decisions/records.md`).
+//! (`docs/decisions/lists.md`).
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 

@@ -1,5 +1,5 @@
 //! `/changes`: a WebSocket that notifies an app when to refetch something
-//! (`docs/decisions/change-notifications.md`).
+//! (`docs/decisions/one-replica.md`).
 //!
 //! | query | watches |
 //! |---|---|

@@ -1,5 +1,5 @@
 //! Incremental backups: what has changed, and which archive holds the rest
-//! (`docs/decisions/incremental-backup.md`).
+//! (`docs/decisions/backups.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Seek, SeekFrom};

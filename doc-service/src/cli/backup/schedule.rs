@@ -1,4 +1,4 @@
-//! Takes backups at a fixed interval, on one service of the cluster (`docs/decisions/scheduled-backups.md`).
+//! Takes backups at a fixed interval, on one service of the cluster (`docs/decisions/backups.md`).
 
 use std::convert::Infallible;
 use std::sync::Arc;

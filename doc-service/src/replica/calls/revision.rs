@@ -1,4 +1,5 @@
-//! Revisions: the names that API clients use for the states of a document (`docs/decisions/revisions.md`).
+//! Revisions: the names that API clients use for the states of a document
+//! (`docs/decisions/writes-name-their-base.md`).
 //!
 //! An open document knows the hash of its state, and the history knows positions in the log. Neither is cheap
 //! to derive from the other, so a revision is either one, and is translated when a client needs the other.

@@ -1,5 +1,5 @@
 //! Finds saved edits that no service has announced, for example after a crash, and opens their documents
-//! (`docs/decisions/changed-documents.md`).
+//! (`docs/decisions/snapshot-and-state.md`).
 //!
 //! A document's id in a set of changed documents is first replaced with a *ticket*, `ID\nTIME`. The ticket is
 //! removed after a later check finds nothing left to do. An edit during that check adds the id again, so

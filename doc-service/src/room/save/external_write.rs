@@ -1,5 +1,5 @@
 //! External writes to a document's readable key, such as `SET doc:{ID} "text"` from any Redis client
-//! (`docs/decisions/set-becomes-an-edit.md`).
+//! (`docs/decisions/redis-clients.md`).
 //!
 //! The value is merged with the edits made since its base, and the result becomes a normal edit on the
 //! [write path](crate::room::writes). The transaction that commits the edit also replaces the value with the

@@ -1,5 +1,5 @@
 //! Handles updates with missing dependencies: applies what can be applied, [holds](crate::room::held) the
-//! rest, and publishes it once its dependencies arrive (`docs/decisions/pending-updates.md`).
+//! rest, and publishes it once its dependencies arrive (`docs/decisions/update-validation.md`).
 
 use bytes::Bytes;
 use rustidocs_document::update::parser::Id;

@@ -1,7 +1,7 @@
 //! Sends outgoing HTTP requests: webhooks, sign-in, S3 and health checks.
 //!
 //! `transport` is reqwest, except in the simulation, whose sockets reqwest cannot use. The rationale is in
-//! `docs/decisions/outgoing-http.md`.
+//! `docs/decisions/tls.md`.
 
 #[cfg_attr(feature = "sim", path = "simulated.rs")]
 mod transport;

@@ -1,4 +1,4 @@
-//! Tests change notifications for the desktop and web apps (`docs/decisions/change-notifications.md`).
+//! Tests change notifications for the desktop and web apps (`docs/decisions/one-replica.md`).
 
 use futures_util::StreamExt;
 use rustidocs_runtime::net::TcpStream;

@@ -1,4 +1,4 @@
-//! Cleans up markup that several users inserted at the same position (docs/decisions/colliding-markup.md).
+//! Cleans up markup that several users inserted at the same position (docs/decisions/text-conflicts.md).
 //!
 //! Any peer can delete duplicate markup, because all peers choose the same occurrence to keep. Repairs that
 //! insert text are only made by the author of the marker or row. Positions in this module are character

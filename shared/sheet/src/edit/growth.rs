@@ -1,4 +1,4 @@
-//! Extends the ranges that cover a list when the list gains a record (`docs/decisions/list-growth.md`).
+//! Extends the ranges that cover a list when the list gains a record (`docs/decisions/lists.md`).
 //!
 //! A list runs down rows or across columns. One rule applies to formulas on any sheet, defined names, charts,
 //! conditional formats and drop-down lists: a range grows if it covered every record until now. Tables have

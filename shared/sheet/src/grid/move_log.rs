@@ -1,5 +1,5 @@
 //! A log of recent row and column moves, which lets every replica detect ranges broken by a concurrent move.
-//! See `docs/decisions/torn-ranges.md`.
+//! See `docs/decisions/sort-log.md`.
 //!
 //! Each move is stored as a JSON string in the row or column attributes, under the key `<client>-<clock>/m`.
 

@@ -40,7 +40,7 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
 }
 
 /// Writes a point-in-time snapshot without blocking clients, by rebuilding one range at a time from the log.
-/// See `docs/decisions/snapshots-from-the-log.md`.
+/// See `docs/decisions/dump-format.md`.
 fn write_snapshot(node: &Node) -> Result {
     let store = require_store(node)?;
     let _paused = node.log.pause_rewrites();

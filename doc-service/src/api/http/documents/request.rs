@@ -2,7 +2,7 @@
 //!
 //! They check the token, then the id, then the role, then the query. A caller without access therefore gets
 //! the same error on every route, whether or not the document exists
-//! (`docs/decisions/uniform-access-errors.md`).
+//! (`docs/decisions/redaction.md`).
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! `recover`: resumes service for the shards that cannot elect a primary
-//! (`docs/decisions/recover.md`). An interrupted recovery continues when the command is run again.
+//! (`docs/decisions/machines.md`). An interrupted recovery continues when the command is run again.
 //!
 //! # Layout
 //!

@@ -1,5 +1,5 @@
 //! Applies commands whose positions refer to an earlier revision, their *base*
-//! (`docs/decisions/command-bases.md`).
+//! (`docs/decisions/writes-name-their-base.md`).
 //!
 //! For text, the scratch copy needs the exact changes since the base. It looks for them among its own recent
 //! changes, then among those of the event feed, and finally loads the base from the log or the history. For a

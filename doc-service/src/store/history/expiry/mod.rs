@@ -1,4 +1,4 @@
-//! Deletes the history that is older than its retention period (`docs/decisions/retention.md`).
+//! Deletes the history that is older than its retention period (`docs/decisions/history.md`).
 //!
 //! A history is cut at one position. First, everything that must outlive the older parts is written: the
 //! named versions, and the state at the cut. The older parts are then deleted, newest first, so that what

@@ -1,5 +1,5 @@
 //! Opens the cluster client's connections. If there is no direct route to a node, the connection is tunneled
-//! through another node (`CLUSTER RELAY`). See `docs/decisions/relay.md`.
+//! through another node (`CLUSTER RELAY`). See `docs/decisions/partial-failures.md`.
 
 use std::collections::BTreeMap;
 use std::pin::pin;

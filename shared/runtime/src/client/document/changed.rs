@@ -1,4 +1,4 @@
-//! The sets of changed documents (`docs/decisions/changed-documents.md`).
+//! The sets of changed documents (`docs/decisions/snapshot-and-state.md`).
 //!
 //! Each durability barrier adds its documents to a set on its own shard. A saved edit is therefore always
 //! listed, and saving never waits for another shard.

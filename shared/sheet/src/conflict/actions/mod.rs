@@ -1,5 +1,5 @@
 //! Conflicts between whole actions, such as a cut and a sort of the same cells
-//! (`docs/decisions/action-conflicts.md`).
+//! (`docs/decisions/conflicts.md`).
 //!
 //! A command that does more than write values logs an *action*: what it did to which cells, and what its
 //! replica had seen. If neither of two actions had seen the other, and the merge cannot honor both, every
