@@ -17,7 +17,7 @@ const BARS: [(&str, &str); 10] = [
     ("one keystroke, 200 documents", "200 documents, one user each (CPU)"),
     ("1,000 deliveries in a room of 100", "100 users, 10 of them typing (CPU)"),
     ("one keystroke in a document", "Typing in a long document (CPU)"),
-    ("the same, including closing", "Long document, with closing (CPU)"),
+    ("a keystroke in the long document", "Long document, with closing (CPU)"),
 ];
 
 /// The only row where more is better, so its bar shows the reciprocal.
@@ -68,7 +68,7 @@ pub(super) fn draw(report: &str) -> Result<String, String> {
     ))
 }
 
-/// Reads the *result* column of a row in the report.
+/// Reads the *ratio* column of a row in the report.
 fn result(report: &str, row: &str) -> Result<f64, String> {
     let cells = report.lines().find_map(|line| line.strip_prefix("| ")?.strip_prefix(row));
     let result = cells.and_then(|cells| cells.split('|').nth(3)?.trim().parse().ok());

@@ -19,8 +19,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let _removed = std::fs::remove_dir_all(&folder);
     let how = format!(
         "`redis-benchmark -t set -c 50 -d 100 -P 16` runs against two ports of the same server, with and \
-         without `--tls`, for {rounds} alternating rounds. The result is the ratio of our node's CPU time \
-         with TLS to its CPU time without."
+         without `--tls`, for {rounds} alternating rounds. The ratio compares the two servers with TLS. \
+         Our target compares our node's CPU time with and without it."
     );
     Ok(vec![ReportSection { title: "Encryption".into(), peer: "redis-server", how, rows: rows? }])
 }
@@ -45,8 +45,11 @@ fn measure_in_dir(folder: &Path, rounds: usize) -> Result<Vec<ReportRow>, String
         }
         let middle = |figure: fn(&(f64, f64)) -> f64| median(measured.iter().map(figure).collect());
         let text = format!("{:.2} µs vs. {:.2} µs", middle(|round| round.0), middle(|round| round.1));
-        costs.push((text, middle(|(encrypted, plain)| encrypted / plain)));
+        costs.push((text, middle(|round| round.0), middle(|(encrypted, plain)| encrypted / plain)));
     }
-    let (what, (ours, ratio)) = ("SET at pipeline 16: CPU time, TLS vs. plaintext", costs[0].clone());
-    Ok(vec![ReportRow::new(what, ours, ratio, Goal::AtMost(1.35)).versus(costs[1].0.clone())])
+    let (ours, ours_us, overhead) = costs[0].clone();
+    let (peer, peer_us, _) = costs[1].clone();
+    let what = "SET at pipeline 16: CPU time, TLS vs. plaintext";
+    let row = ReportRow::new(what, ours, overhead, Goal::AtMost(1.35));
+    Ok(vec![ReportRow { peer, ratio: Some(ours_us / peer_us), ..row }])
 }

@@ -14,9 +14,9 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let failover = "time from killing a primary until its slots accept a write, ms";
     let saving = "time from that write until all pending edits are saved, ms";
     let throughput = "SET at pipeline 16: throughput, QUORUM vs. ONE";
+    let takeover = ReportRow::new(failover, format!("{ours:.0}"), ours, Goal::AtMost(1_600.0));
     let rows = vec![
-        ReportRow::new(failover, format!("{ours:.0}"), ours, Goal::AtMost(1_600.0))
-            .versus(format!("{redis:.0}")),
+        ReportRow { peer: format!("{redis:.0}"), ratio: Some(ours / redis), ..takeover },
         ReportRow::new(saving, format!("{saved_ms:.0} (max {most_ms:.0})"), saved_ms, Goal::AtMost(1_000.0)),
         ReportRow::new(throughput, format!("{quorum:.0}/s vs. {one:.0}/s"), quorum / one, Goal::AtLeast(0.5)),
     ];

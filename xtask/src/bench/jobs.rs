@@ -23,7 +23,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     };
     let row = |what: &str, run: &str, peer: String| {
         let (what, lost) = (format!("{what}: accepted jobs that never ran"), count(run, "lost")?);
-        describe(run).map(|ours| ReportRow::new(&what, ours, lost, Goal::AtMost(0.0)).versus(peer))
+        describe(run).map(|ours| ReportRow::new(&what, ours, lost, Goal::AtMost(0.0)).beside(peer))
     };
     let rows = vec![
         row("BullMQ, 0.5 s stall", "short_ours", describe("short_peer")?)?,

@@ -11,7 +11,7 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
             (json_metric(&json, &format!("{case}_{level}"))?, json_metric(&json, &format!("{case}_redis"))?);
         let what = format!("{what}, {}: writes lost", level.to_uppercase());
         let goal = Goal::AtMost(most.unwrap_or(redis));
-        Ok::<_, String>(ReportRow::new(&what, format!("{lost:.0}"), lost, goal).versus(format!("{redis:.0}")))
+        Ok::<_, String>(ReportRow::new(&what, format!("{lost:.0}"), lost, goal).beside(format!("{redis:.0}")))
     };
     let stalled = "a replica stalls for 0.5 s before its primary is killed";
     let stopped = "a primary is paused for two node timeouts and then resumes";

@@ -21,6 +21,7 @@
 //! - [`publish`]: the cluster-wide cost of a published message.
 //! - [`client`]: a minimal connection to a server.
 //! - [`report`]: Markdown tables of results and goals.
+//! - [`page`]: the layout of the report, and its summary.
 //! - [`chart`]: the README's speed chart.
 
 mod chart;
@@ -35,6 +36,7 @@ mod losses;
 mod memory;
 mod migration;
 mod node;
+mod page;
 mod publish;
 mod report;
 mod server;

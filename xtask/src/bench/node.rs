@@ -96,7 +96,7 @@ fn throughput(appendonly: bool, loads: &[Workload], rounds: usize) -> Result<Rep
         how: format!(
             "`redis-benchmark -c 50 -r {KEYS}` runs against three servers, each holding {KEYS} keys, for \
              {rounds} alternating rounds. CPU time is the server's user and system time per operation. \
-             The result compares throughput where the goal is a minimum (≥), and CPU time otherwise. \
+             The ratio compares throughput for scripts and jobs, and CPU time otherwise. \
              The *floor* is a server that only answers `+OK`."
         ),
         rows,
@@ -133,7 +133,7 @@ impl Workload {
         if rounds.iter().all(|round| round.len() == SERVERS.len()) {
             peer += &format!("; floor {:.2} µs", middle(&|round| round[3].cpu_us));
         }
-        ReportRow { what, ours: describe(0), peer, figure: ratio(better), goal: self.goal }
+        ReportRow::new(&what, describe(0), ratio(better), self.goal).versus(peer)
     }
 
     fn run(&self, server: &BenchServer) -> Result<Measurement, String> {

@@ -13,6 +13,7 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
             what: format!("PUBLISH at pipeline {pipeline} with one subscriber: total CPU time per message"),
             ours: format!("{:.2} µs", of("ours_us")?),
             peer: format!("{:.2} µs", of("redis_us")?),
+            ratio: Some(of("ratio")?),
             figure: of("ratio")?,
             goal: Goal::AtMost(0.6),
         });

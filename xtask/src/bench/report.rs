@@ -1,32 +1,20 @@
-//! The report: Markdown tables of results and goals.
+//! The results of a benchmark, as Markdown tables of measurements and of goals.
 
 use std::fmt::Write as _;
 use std::fs;
 
 use super::chart;
+use super::page::Page;
 use crate::TaskResult;
 use crate::repository::root;
 
 /// The report's line width, in characters.
 const COLUMNS: usize = 100;
 
-/// The report's introduction.
-const INTRODUCTION: &str = "\
-# Benchmarks
-
-This page shows how RustiDocs performs. Where a comparable product exists, release builds of both
-are measured in alternating rounds on the same machine.
-
-- *Result* is the value that is checked against the goal. It is the median of the per-round ratios
-  of RustiDocs to the other product, so it can differ slightly from the ratio of the two columns.
-  Where no ratio applies, it is the RustiDocs measurement itself.
-- All measurements are medians unless noted otherwise.
-
-`cargo xtask bench` reruns every benchmark and regenerates this page. To update only some tables,
-pass their names: `node`, `memory`, `large`, `encryption`, `documents`, `service`, `sheets`,
-`storage`, `window`, `failover`, `losses`, `jobs`, `moving`, `publish`. `--short` runs a single
-round and leaves this page unchanged.
-";
+/// The verdicts in the last column of a comparison.
+pub(super) const BETTER: &str = "better";
+pub(super) const EQUAL: &str = "equal";
+pub(super) const WORSE: &str = "**worse**";
 
 /// The goal for a measurement.
 #[derive(Clone, Copy)]
@@ -42,6 +30,18 @@ impl Goal {
             Goal::AtMost(bound) => figure <= bound,
         }
     }
+
+    /// Judges a ratio of our result to another product's, as it is printed. A higher ratio is better only if
+    /// the goal is a minimum.
+    fn verdict(self, ratio: f64) -> &'static str {
+        if format_figure(ratio) == format_figure(1.0) {
+            EQUAL
+        } else if (ratio > 1.0) == matches!(self, Goal::AtLeast(_)) {
+            BETTER
+        } else {
+            WORSE
+        }
+    }
 }
 
 /// One measurement.
@@ -52,6 +52,9 @@ pub(super) struct ReportRow {
     pub(super) ours: String,
     /// The baseline result, with its unit. Empty if there is none.
     pub(super) peer: String,
+    /// The ratio of our result to another product's. `None` if the baseline is not another product, or if
+    /// the results are counts of failures.
+    pub(super) ratio: Option<f64>,
     /// The value that is compared with the goal: either the ratio of our result to the baseline, or our
     /// absolute result.
     pub(super) figure: f64,
@@ -62,11 +65,16 @@ pub(super) struct ReportRow {
 impl ReportRow {
     /// Creates a row without a measurement of another product.
     pub(super) fn new(what: &str, ours: String, figure: f64, goal: Goal) -> ReportRow {
-        ReportRow { what: what.into(), ours, peer: String::new(), figure, goal }
+        ReportRow { what: what.into(), ours, peer: String::new(), ratio: None, figure, goal }
     }
 
-    /// Adds the other product's measurement.
+    /// Adds the other product's measurement. The row's figure must be the ratio of ours to it.
     pub(super) fn versus(self, peer: String) -> ReportRow {
+        ReportRow { peer, ratio: Some(self.figure), ..self }
+    }
+
+    /// Adds a baseline measurement that is shown without a ratio.
+    pub(super) fn beside(self, peer: String) -> ReportRow {
         ReportRow { peer, ..self }
     }
 }
@@ -90,61 +98,64 @@ impl ReportSection {
 /// `docs/internals/benchmarks.md` and redraws the chart.
 pub(super) fn publish(sections: &[ReportSection], writes: bool) -> TaskResult {
     let path = root().join("docs/internals/benchmarks.md");
-    let mut parts = parse_sections(&fs::read_to_string(&path).unwrap_or_default());
+    let mut page = Page::parse(&fs::read_to_string(&path).unwrap_or_default());
     for section in sections {
-        let text = markdown(section);
-        println!("{text}");
-        match parts.iter_mut().find(|(title, _)| *title == section.title) {
-            Some((_, old)) => *old = text,
-            None => parts.push((section.title.clone(), text)),
-        }
+        let results = format!("{}\n{}", description(section), results_table(section));
+        let targets = targets_table(section);
+        println!("## {}\n\n{results}\n{targets}", section.title);
+        page.set(&section.title, &results, &targets);
     }
     if !writes {
         return Ok(());
     }
-    let mut page = String::from(INTRODUCTION);
-    for (_, text) in &parts {
-        let _ = write!(page, "\n{text}");
-    }
-    fs::write(&path, &page).map_err(|error| format!("{}: {error}", path.display()))?;
-    let svg = chart::draw(&page)?;
+
+    let text = page.markdown();
+    fs::write(&path, &text).map_err(|error| format!("{}: {error}", path.display()))?;
+    let svg = chart::draw(&text)?;
     fs::write(root().join(chart::PATH), svg).map_err(|error| format!("{}: {error}", chart::PATH))
 }
 
-fn parse_sections(page: &str) -> Vec<(String, String)> {
-    page.split("\n## ")
-        .skip(1)
-        .map(|part| {
-            let title = part.lines().next().unwrap_or_default().to_owned();
-            (title, format!("## {}\n", part.trim_end()))
-        })
-        .collect()
+fn description(section: &ReportSection) -> String {
+    let how = section.how.lines().map(wrap).collect::<Vec<_>>().join("\n");
+    format!("{how}\n\nMachine: {}.\n", describe_machine())
 }
 
-fn markdown(section: &ReportSection) -> String {
-    let mut text = format!(
-        "## {}\n\n\
-         {}\n\n\
-         Machine: {}.\n\n\
-         | benchmark | RustiDocs | {} | result | goal | met |\n\
-         |---|---|---|---|---|---|\n",
-        section.title,
-        section.how.lines().map(wrap).collect::<Vec<_>>().join("\n"),
-        describe_machine(),
-        section.peer
-    );
+/// Returns the table of measurements. It leaves out the columns that no row needs.
+fn results_table(section: &ReportSection) -> String {
+    let columns = if section.rows.iter().any(|row| row.ratio.is_some()) {
+        5
+    } else if section.rows.iter().any(|row| !row.peer.is_empty()) {
+        3
+    } else {
+        2
+    };
+    let line = |cells: [&str; 5]| format!("| {} |\n", cells[..columns].join(" | "));
+
+    let mut text = line(["benchmark", "RustiDocs", section.peer, "ratio", "RustiDocs is"]);
+    let _ = writeln!(text, "|{}", "---|".repeat(columns));
+    for row in &section.rows {
+        let ratio = row.ratio.map(format_figure).unwrap_or_default();
+        let verdict = row.ratio.map_or("", |ratio| row.goal.verdict(ratio));
+        text.push_str(&line([&row.what, &row.ours, &row.peer, &ratio, verdict]));
+    }
+    text
+}
+
+fn targets_table(section: &ReportSection) -> String {
+    let mut text = String::from("| benchmark | result | target | met |\n|---|---|---|---|\n");
     for row in &section.rows {
         let goal = match row.goal {
             Goal::AtLeast(bound) => format!("≥ {bound}"),
             Goal::AtMost(bound) => format!("≤ {bound}"),
         };
         let reached = if row.goal.is_met(row.figure) { "yes" } else { "**no**" };
-        let figure =
-            if row.figure >= 100.0 { format!("{:.0}", row.figure) } else { format!("{:.2}", row.figure) };
-        let _ =
-            writeln!(text, "| {} | {} | {} | {figure} | {goal} | {reached} |", row.what, row.ours, row.peer);
+        let _ = writeln!(text, "| {} | {} | {goal} | {reached} |", row.what, format_figure(row.figure));
     }
     text
+}
+
+fn format_figure(figure: f64) -> String {
+    if figure >= 100.0 { format!("{figure:.0}") } else { format!("{figure:.2}") }
 }
 
 /// Wraps a paragraph or list item to at most [`COLUMNS`] characters per line.
@@ -207,10 +218,20 @@ mod tests {
     }
 
     #[test]
-    fn new_results_replace_old_section() {
-        let page = "# Benchmarks\n\nhow\n\n## A\n\nold a\n\n## B\n\nold b\n";
-        let parts = parse_sections(page);
-        assert_eq!(parts.len(), 2);
-        assert_eq!(parts[0], ("A".into(), "## A\n\nold a\n".into()));
+    fn verdict_depends_on_whether_more_or_less_is_better() {
+        assert_eq!(Goal::AtMost(0.5).verdict(0.9), BETTER);
+        assert_eq!(Goal::AtMost(5.0).verdict(1.1), WORSE);
+        assert_eq!(Goal::AtLeast(4.0).verdict(3.3), BETTER);
+        assert_eq!(Goal::AtLeast(0.5).verdict(0.9), WORSE);
+        assert_eq!(Goal::AtMost(0.5).verdict(1.004), EQUAL);
+    }
+
+    #[test]
+    fn only_comparisons_with_another_product_have_a_ratio() {
+        let row = || ReportRow::new("load", "3 s".into(), 1.5, Goal::AtMost(1.0));
+        let table = |row| results_table(&ReportSection::new("A", "Other", "", vec![row]));
+        assert!(table(row().versus("2 s".into())).ends_with("| load | 3 s | 2 s | 1.50 | **worse** |\n"));
+        assert!(table(row().beside("2 s".into())).ends_with("| load | 3 s | 2 s |\n"));
+        assert!(table(row()).ends_with("| load | 3 s |\n"));
     }
 }

@@ -113,11 +113,11 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
         row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
         row("one keystroke in a document with 270,000 edits: CPU time", &long_text, "ms", 0.7, letter)?,
-        row("the same, including closing the document", &long_text, "ms", 0.8, |json| {
+        row("a keystroke in the long document, including closing it", &long_text, "ms", 0.8, |json| {
             Ok(json_metric(json, "with_closing_ms")? / json_metric(json, "keystrokes")?)
         })?,
         row(
-            "ten keystrokes there, then closing it: CPU time",
+            "ten keystrokes in the long document, then closing it: CPU time",
             &ten_keystrokes,
             "ms",
             1.0,
@@ -134,7 +134,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         row("one open document and its connection: memory", &idle, "KiB", 0.7, named("kib_per_document"))?,
         row("cold open of the long document: load time", &cold_open, "ms", 0.1, named("median_ms"))?,
         row(
-            "the same, after a session of ten keystrokes",
+            "cold open after a session of ten keystrokes",
             &cold_open_with_tail,
             "ms",
             0.1,
@@ -167,7 +167,8 @@ fn json_edits(rounds: usize, server: &DocumentServer) -> Result<ReportSection, S
     };
     let rounds: Rounds = (0..rounds).map(round).collect::<Result<_, String>>()?;
     let per_thousand = |json: &str| Ok(1e3 * json_metric(json, "cpu_ms")? / json_metric(json, "edits")?);
-    let rows = vec![row("1,000 pipelined JSON edits: CPU time", &rounds, "ms", 0.2, per_thousand)?];
+    let pipelined = row("1,000 pipelined JSON edits: CPU time", &rounds, "ms", 0.2, per_thousand)?;
+    let rows = vec![ReportRow { ratio: None, ..pipelined }];
     Ok(ReportSection::new("JSON edits", "one at a time", JSON_HOW, rows))
 }
 
@@ -206,13 +207,10 @@ fn row(
         .collect::<Result<Vec<_>, String>>()?;
     let digits = if unit == "typists" { 0 } else { 2 };
     let middle = |figure: fn(&(f64, f64)) -> f64| median(rounds.iter().map(figure).collect());
-    Ok(ReportRow {
-        what: what.into(),
-        ours: format!("{:.digits$} {unit}", middle(|round| round.0)),
-        peer: format!("{:.digits$} {unit}", middle(|round| round.1)),
-        figure: middle(|(ours, peer)| ours / peer),
-        goal: Goal::AtMost(most),
-    })
+    let ratio = middle(|(ours, peer)| ours / peer);
+    let ours = format!("{:.digits$} {unit}", middle(|round| round.0));
+    let peer = format!("{:.digits$} {unit}", middle(|round| round.1));
+    Ok(ReportRow::new(what, ours, ratio, Goal::AtMost(most)).versus(peer))
 }
 
 /// A running document server with its own data directory.

@@ -62,7 +62,7 @@ fn formulas(rounds: usize) -> Result<ReportSection, String> {
         let (ours, peer) = (times(name)?, times("libreoffice")?);
         let figure = median(ours.iter().zip(&peer).map(|(ours, peer)| ours / peer).collect());
         let [ours, peer] = [ours, peer].map(|times| format!("{:.2} s", median(times)));
-        Ok::<_, String>(ReportRow { what: what.into(), ours, peer, figure, goal: Goal::AtMost(0.5) })
+        Ok::<_, String>(ReportRow::new(what, ours, figure, Goal::AtMost(0.5)).versus(peer))
     };
     let rows = vec![
         row("import and calculate: CPU time", "import")?,
@@ -84,6 +84,7 @@ fn workbooks(rounds: usize) -> Result<ReportSection, String> {
             what: format!("{}: {what}", model.name),
             ours: format!("{ours:.2} s"),
             peer: format!("{base:.2} s"),
+            ratio: None,
             figure: ours / base,
             goal: Goal::AtMost(goal),
         };
@@ -91,7 +92,8 @@ fn workbooks(rounds: usize) -> Result<ReportSection, String> {
         let open = metric("open")?;
         // An older LibreOffice cannot calculate every model.
         if let Ok(peer) = metric("libreoffice") {
-            rows.push(ratio("open, against LibreOffice", open, peer, model.open));
+            let row = ratio("open, against LibreOffice", open, peer, model.open);
+            rows.push(ReportRow { ratio: Some(row.figure), ..row });
         }
         rows.push(ratio("open, against 5,000 rows", open, metric("small")?, 13.0));
         for edit in ["edit", "append", "insert"] {
