@@ -30,7 +30,8 @@ const CHART: &str = "![Time, CPU and memory relative to Hocuspocus](../pictures/
 const SLOWER_ELSEWHERE: &str = "\
 Separate measurements show that RustiDocs is also slower at
 [opening large workbooks with simple formulas](../decisions/calculation-engine.md#why),
-[compute-heavy Lua scripts](../decisions/lua.md#cost), and
+[compute-heavy Lua scripts](../decisions/lua.md#cost),
+[resharding key by key with replicas](../decisions/slot-migration.md#why), and
 [renaming a large collection on a node with replicas](../decisions/logged-effects.md#cost).
 ";
 
