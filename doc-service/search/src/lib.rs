@@ -254,8 +254,8 @@ fn schema() -> Schema {
         .map(|indexing| TextOptions::default().set_indexing_options(indexing));
     let mut schema = Schema::builder();
     schema.add_text_field("id", exact.clone() | STORED);
-    // Changing the number makes services rebuild indexes that lack a new kind of tag.
-    schema.add_text_field("tag2", exact.clone());
+    // Changing the number makes services rebuild indexes that lack a new kind of tag or have other words.
+    schema.add_text_field("tag3", exact.clone());
     schema.add_text_field("title", exact);
     schema.add_text_field("text", words);
     ATTRIBUTES.iter().for_each(|name| _ = schema.add_u64_field(name, FAST));

@@ -7,7 +7,8 @@ mod masking;
 use std::ops::Range;
 
 pub(crate) use extensions::parse_extended;
-pub(crate) use masking::{can_span_blocks, comment_len, front_matter_len, property_name};
+pub use masking::front_matter_len;
+pub(crate) use masking::{can_span_blocks, comment_len, property_name};
 use pulldown_cmark::{BlockQuoteKind, Event, LinkType, Options, Tag, TagEnd};
 
 /// GitHub Flavored Markdown extensions, plus footnotes and math.

@@ -38,7 +38,8 @@ mod spans;
 mod tables;
 
 pub use dialect::{
-    COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, has_comments, parse, split_image_width,
+    COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, front_matter_len, has_comments, parse,
+    split_image_width,
 };
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;

@@ -4,8 +4,8 @@ use std::fmt;
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::DocumentSummary;
-use rustidocs_document::catalog::search::normalize;
-use rustidocs_markdown::{is_markdown, plain_text};
+use rustidocs_document::catalog::search::fold;
+use rustidocs_markdown::{find_parse_start, front_matter_len, is_markdown, plain_text};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
 use rustidocs_search::words;
@@ -13,11 +13,14 @@ use rustidocs_sheet::exchange::csv::unescape_formula;
 use shared::limits::SEARCH_TEXT_BYTES_MAX;
 use shared::names::DocumentId;
 
-use crate::store::catalog::CatalogError;
+use crate::store::catalog::{CatalogError, Meta};
 
 /// The number of characters to show before the match in a search snippet, and the total length of the
 /// snippet.
 const EXCERPT_CHARS: (usize, usize) = (40, 140);
+
+/// Maximum number of bytes that are parsed at a time, to limit memory. Many documents are indexed at once.
+const PARSED_BYTES_MAX: usize = 256 * 1024;
 
 /// Logs the cause of a failure, which may contain paths, and returns an error for the user.
 pub(super) fn search_error(why: impl fmt::Display) -> CatalogError {
@@ -36,14 +39,40 @@ pub(super) async fn add_excerpt(
         Err(error) if error.is_corruption() => return Ok(()),
         text => (text?, query.to_owned()),
     };
-    let readable: fn(&str) -> String = match listed.meta.kind {
-        DocumentKind::Sheet => csv_to_text,
-        DocumentKind::Text if is_markdown(&listed.meta.title) => plain_text,
-        DocumentKind::Text => str::to_owned,
-    };
+    let readable = reader_for(&listed.meta);
     listed.excerpt =
         task::spawn_blocking(move || excerpt(&readable(&text), &query)).await.map_err(search_error)?;
     Ok(())
+}
+
+/// A function that returns the text that users see, given a document's snapshot.
+pub(super) type ReadText = fn(&str) -> String;
+
+/// Returns the function for a document.
+pub(super) fn reader_for(meta: &Meta) -> ReadText {
+    match meta.kind {
+        DocumentKind::Sheet => csv_to_text,
+        DocumentKind::Text if is_markdown(&meta.title) => markdown_to_text,
+        DocumentKind::Text => str::to_owned,
+    }
+}
+
+/// Returns a document's text without markup, followed by its properties.
+fn markdown_to_text(source: &str) -> String {
+    // One document must not be able to stop the indexer.
+    let read = |part: &str| std::panic::catch_unwind(|| plain_text(part)).unwrap_or_else(|_| part.to_owned());
+    parts(source).map(read).collect::<String>() + &source[..front_matter_len(source).unwrap_or(0)]
+}
+
+/// Splits Markdown into parts that are small enough to parse, between blocks if possible.
+pub(super) fn parts(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let limit = text.floor_char_boundary(PARSED_BYTES_MAX);
+        let block = (limit < text.len()).then(|| find_parse_start(text, limit)).filter(|at| *at > limit / 2);
+        let (part, rest) = text.split_at(block.unwrap_or(limit));
+        text = rest;
+        (!part.is_empty()).then_some(part)
+    })
 }
 
 /// Unquotes CSV, and separates its cells with tabs.
@@ -81,14 +110,14 @@ fn excerpt(text: &str, query: &str) -> Option<String> {
     wanted.sort_by_key(|word| std::cmp::Reverse(word.len()));
     let found_in = |word: &str| {
         text.lines().find_map(|line| {
-            let folded = normalize(line);
+            let folded = fold(line);
             let found = words(folded.contains(word).then_some(&folded)?).find(|it| it.starts_with(word))?;
             Some((line, found.as_ptr().addr() - folded.as_ptr().addr()))
         })
     };
     let (line, folded_at) = wanted.into_iter().find_map(found_in)?;
     let mut ends = line.chars().scan(0, |end, letter| {
-        *end += if letter.is_ascii() { 1 } else { normalize(letter.encode_utf8(&mut [0; 4])).len() };
+        *end += if letter.is_ascii() { 1 } else { fold(letter.encode_utf8(&mut [0; 4])).len() };
         Some(*end)
     });
     let start = ends.position(|end| end > folded_at)?.saturating_sub(EXCERPT_CHARS.0);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::api::Page;
 use rustidocs_document::catalog::paths::path_keys;
-use rustidocs_markdown::{find_parse_start, is_markdown, links, local_path, wiki_link};
+use rustidocs_markdown::{is_markdown, links, local_path, wiki_link};
 use rustidocs_runtime::task;
 use shared::limits::PAGE_ITEMS_MAX;
 
@@ -22,9 +22,6 @@ use crate::store::paging::PageQuery;
 
 /// Maximum number of suggestions for a partly typed link.
 const SUGGESTIONS_MAX: usize = 8;
-
-/// Maximum number of bytes that are parsed at a time, to limit memory. Many documents are indexed at once.
-const PARSED_BYTES_MAX: usize = 256 * 1024;
 
 /// Number of different links after which the rest of a document is not searched.
 const LINKS_MAX: usize = 10_000;
@@ -163,16 +160,15 @@ fn is_near(folders: &FolderTree, one: &Meta, other: &Meta) -> bool {
 }
 
 /// Returns the decoded paths of a document's relative links.
-pub(super) fn linked_paths(mut text: &str) -> BTreeSet<String> {
+pub(super) fn linked_paths(text: &str) -> BTreeSet<String> {
     let mut paths = BTreeSet::new();
-    while paths.len() < LINKS_MAX && text.contains(['[', '<']) {
-        let limit = text.floor_char_boundary(PARSED_BYTES_MAX);
-        let block = (limit < text.len()).then(|| find_parse_start(text, limit)).filter(|at| *at > limit / 2);
-        let (part, rest) = text.split_at(block.unwrap_or(limit));
+    for part in full_text::parts(text) {
+        if paths.len() >= LINKS_MAX {
+            break;
+        }
         // One document must not be able to stop the indexer.
         let links = std::panic::catch_unwind(|| links(part));
         paths.extend(links.iter().flatten().filter_map(|link| local_path(&link.url)));
-        text = rest;
     }
     paths
 }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use futures_util::future::try_join_all;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::api::Page;
-use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::catalog::search::fold;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use rustidocs_search::Recency;
 use serde::{Deserialize, Serialize};
@@ -58,7 +58,7 @@ impl DocumentFinder {
             let message = format!("the search query must be at most {SEARCH_BYTES_MAX} bytes");
             return Err(CatalogError::rejected(message));
         }
-        let query = normalize(wanted.search.trim());
+        let query = fold(wanted.search.trim());
         let limit = wanted.page.limit()?;
         let stars = DocumentMark::Star.list(&self.client, claims).await?;
         let marked = self.marked_documents(claims, wanted.view, &stars).await?;
@@ -140,7 +140,7 @@ impl DocumentFinder {
             PageStart::After(last) => Recency { time: last.time, version: last.tie_breaker },
             PageStart::Top | PageStart::Between(_) => Recency::NEWEST,
         };
-        let has_query = !normalize(wanted.search.trim()).is_empty();
+        let has_query = !fold(wanted.search.trim()).is_empty();
         let is_unfiltered = wanted.view == DocumentListView::All
             && wanted.folders.is_none()
             && wanted.tags.is_none()

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures_util::future::try_join_all;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::paths::path_keys;
-use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::catalog::search::fold;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
 use rustidocs_runtime::{rng, task};
@@ -23,7 +23,7 @@ use shared::names::{DocumentId, metadata_changes_key, workspace_key};
 use shared::resp::Value;
 use tokio::sync::Mutex;
 
-use super::full_text::{search_error, text};
+use super::full_text::{ReadText, reader_for, search_error, text};
 use super::links::linked_paths;
 use super::tags::{self, Tag};
 use crate::auth::folders::{FolderStore, FolderTree};
@@ -344,6 +344,7 @@ impl State {
             let entries = try_join_all(batch.iter().map(|id| self.read(id, listed.get(id).copied()))).await?;
             let (mut changes, mut roots, payer) = (Vec::new(), Vec::new(), |it: Attributes| it.payer);
             for (id, entry) in batch.into_iter().zip(entries) {
+                let (entry, reader) = entry.unzip();
                 let old = self.index()?.attributes(&id).map_err(search_error)?;
                 let new = entry.as_ref().map(|it| it.attributes);
                 if entry.iter().flat_map(|it| &it.tags).any(|tag| tag.starts_with(tags::WITHIN)) {
@@ -352,14 +353,16 @@ impl State {
                 roots.extend(
                     (!self.has_text && old.map(payer) != new.map(payer)).then(|| Tag::Root(&id).name()),
                 );
-                changes.extend((old != new).then_some((id, entry)));
+                changes.extend((old != new).then_some((id, entry, reader)));
             }
             if self.has_text {
-                let reads = changes.iter_mut().map(|(id, entry)| self.add_text(id, entry.as_mut()));
+                let reads = changes
+                    .iter_mut()
+                    .map(|(id, entry, reader)| self.add_text(id, entry.as_mut().zip(*reader)));
                 try_join_all(reads).await?;
             }
             let store = move |index: &mut SearchIndex| {
-                changes.into_iter().try_for_each(|(id, entry)| index.set(&id, entry))?;
+                changes.into_iter().try_for_each(|(id, entry, _)| index.set(&id, entry))?;
                 if index.is_full() {
                     index.commit()?;
                 }
@@ -375,8 +378,9 @@ impl State {
         Ok(())
     }
 
-    /// Returns a document's entry without the text, or `None` if the document is not in the list.
-    async fn read(&self, id: &str, time: Option<u64>) -> Result<Option<Entry>, ClientError> {
+    /// Returns a document's entry without the text, and the function that reads its text. Returns `None` if
+    /// the document is not in the list.
+    async fn read(&self, id: &str, time: Option<u64>) -> Result<Option<(Entry, ReadText)>, ClientError> {
         let time = match time {
             None => parse_time(&self.client.call(self.command("ZSCORE").arg(id)).await?),
             known => known,
@@ -385,7 +389,7 @@ impl State {
         let Some(meta) = self.find(id.parse().ok()).await? else {
             // The index needs an entry for everything in the list, so that the counts agree.
             let attributes = Attributes { time, version: UNFINISHED, ..Attributes::default() };
-            return Ok(Some(Entry { attributes, ..Entry::default() }));
+            return Ok(Some((Entry { attributes, ..Entry::default() }, str::to_owned)));
         };
         let root = self.find(Some(root_document(&meta.id)).filter(|root| *root != meta.id)).await?;
         let payer = root.as_ref().unwrap_or(&meta).budget_holder().unwrap_or_default();
@@ -405,17 +409,17 @@ impl State {
         }
         let attributes =
             Attributes { time, created: meta.created, version, payer: hash(payer.as_bytes()), bytes };
-        let title = if self.has_text { normalize(&meta.title) } else { String::new() };
-        Ok(Some(Entry { attributes, tags, title, text: String::new() }))
+        let title = if self.has_text { fold(&meta.title) } else { String::new() };
+        Ok(Some((Entry { attributes, tags, title, text: String::new() }, reader_for(&meta))))
     }
 
-    async fn add_text(&self, id: &str, entry: Option<&mut Entry>) -> Result<(), CatalogError> {
-        let Some((id, entry)) = id.parse::<DocumentId>().ok().zip(entry) else { return Ok(()) };
+    async fn add_text(&self, id: &str, entry: Option<(&mut Entry, ReadText)>) -> Result<(), CatalogError> {
+        let Some((id, (entry, readable))) = id.parse::<DocumentId>().ok().zip(entry) else { return Ok(()) };
         entry.tags.push(Tag::Id(id.as_str()).name());
         match text(&self.client, &id).await {
             Ok(text) => {
                 let (text, paths) =
-                    run_or_offload(text.len(), move || (normalize(&text), linked_paths(&text))).await?;
+                    run_or_offload(text.len(), move || (fold(&readable(&text)), linked_paths(&text))).await?;
                 entry
                     .tags
                     .extend(tags::for_paths(paths.iter().map(|it| path_keys(it)), |key| Tag::LinksTo(key)));

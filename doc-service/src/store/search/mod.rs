@@ -25,7 +25,7 @@ use mirror::Mirror;
 pub use mirror::parse_time;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::DocumentListView;
-use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::catalog::search::fold;
 use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::fs;
@@ -206,7 +206,7 @@ impl DocumentFinder {
         if wanted.folders.as_ref().is_some_and(Vec::is_empty) {
             return Ok(Vec::new());
         }
-        let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
+        let (workspace, query) = (self.workspace(&wanted.workspace), fold(wanted.search.trim()));
         let needs_links = wanted.tags.iter().flatten().any(|it| it.starts_with(tags::LINKS_TO));
         let mut mirror = if query.is_empty() && !needs_links { &workspace.list } else { &workspace.text };
         let only_shared = wanted.view == DocumentListView::Shared;

@@ -42,6 +42,17 @@ fn search_ignores_word_order_and_respects_permissions() {
     assert_eq!(titles(&ana, "search=menu"), ["Minutes"]);
 }
 
+#[test]
+fn search_finds_the_words_that_are_shown() {
+    let (_stage, root) = start_fixture(&[]);
+    root.create_text("Air", "---\ntags: smog\n---\nCO<sub>2</sub> in [Łódź](https://example.org) %%secret%%");
+    wait::until("the document is found", || titles(&root, "search=co2+lodz+smog") == ["Air"]);
+    assert_eq!(root.get("/documents?search=lodz")["data"][0]["excerpt"], "CO2 in Łódź");
+    for markup in ["sub", "example", "secret"] {
+        assert_eq!(titles(&root, &format!("search={markup}")), [NULL; 0], "{markup}");
+    }
+}
+
 /// Runs a command directly on the cluster.
 fn call(stage: &ServiceFixture, command: &str) {
     let argv: Vec<_> = command.split(' ').collect();

@@ -12,7 +12,7 @@ pub struct Search(String);
 impl Search {
     /// Creates a search from user input, trimming whitespace.
     pub fn new(typed: &str) -> Search {
-        Search(normalize(typed.trim()))
+        Search(fold(typed.trim()))
     }
 
     /// Returns true if the search matches every title.
@@ -22,16 +22,38 @@ impl Search {
 
     /// Returns true if this title matches.
     pub fn matches(&self, title: &str) -> bool {
-        self.is_empty() || self.matches_normalized(&normalize(title))
-    }
-
-    /// Returns true if this title matches. The title must already have been passed through [`normalize`].
-    pub fn matches_normalized(&self, title: &str) -> bool {
+        let title = if self.is_empty() { String::new() } else { fold(title) };
         self.0.split_whitespace().all(|word| title.contains(word))
     }
 }
 
-/// Uppercases a string and strips its accents.
+/// Returns the form in which text is searched. In addition to [`normalize`], this replaces letters with
+/// strokes, ligatures and variants such as `₂` with what users type for them, and drops invisible hyphens.
+pub fn fold(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_uppercase();
+    }
+    let mut folded = String::with_capacity(text.len());
+    let letters = DecomposingNormalizerBorrowed::new_nfkd().normalize_iter(text.chars());
+    for letter in letters.filter(|letter| !ACCENTS.contains(letter)).flat_map(char::to_uppercase) {
+        match letter {
+            'Ł' => folded.push('L'),
+            'Ø' => folded.push('O'),
+            'Đ' | 'Ð' => folded.push('D'),
+            'Ħ' => folded.push('H'),
+            'Ŧ' => folded.push('T'),
+            'Æ' => folded.push_str("AE"),
+            'Œ' => folded.push_str("OE"),
+            'Þ' => folded.push_str("TH"),
+            'ẞ' => folded.push_str("SS"),
+            '\u{ad}' | '\u{2060}' => {}
+            letter => folded.push(letter),
+        }
+    }
+    folded
+}
+
+/// Uppercases a string and strips its accents. Stored hashes of paths depend on the result.
 pub fn normalize(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_uppercase();
@@ -47,9 +69,15 @@ mod tests {
 
     #[test]
     fn search_ignores_case_and_accents() {
-        for (typed, title) in
-            [(" cafe ", "Le Café"), ("ÉTÉ", "ete"), ("strasse", "Straße"), ("οδος", "Οδόσημο")]
-        {
+        for (typed, title) in [
+            (" cafe ", "Le Café"),
+            ("ÉTÉ", "ete"),
+            ("strasse", "Straße"),
+            ("οδος", "Οδόσημο"),
+            ("lodz", "Łódź"),
+            ("soren", "Søren"),
+            ("co2 oeuvre", "Œuvre CO₂"),
+        ] {
             assert!(Search::new(typed).matches(title), "{typed}");
         }
         assert!(!Search::new("cafes").matches("Le Café"));

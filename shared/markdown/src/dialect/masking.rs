@@ -154,7 +154,7 @@ fn starts_line(before: &str) -> bool {
 
 /// Returns the length of the YAML front matter, including both `---` lines. Prose between two horizontal
 /// rules is not front matter.
-pub(crate) fn front_matter_len(source: &str) -> Option<usize> {
+pub fn front_matter_len(source: &str) -> Option<usize> {
     source.strip_prefix("---")?.trim_start_matches(' ').strip_prefix(['\r', '\n'])?;
     let mut has_property = false;
     for line in lines::starting_at(source, 0).skip(1).take_while(|line| line.end <= FRONT_MATTER_BYTES_MAX) {
