@@ -23,12 +23,18 @@ use crate::i18n::{msgid, plural, tr};
 use crate::session::room::driver::random_client_id;
 use crate::sheet::page::SheetContent;
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::dialogs::{choose_file, form_dialog, present, question_dialog};
+use crate::ui::dialogs::{choose_file, form_dialog, present, question_dialog, with_progress};
 use crate::ui::widgets::vbox;
 
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
 const DECIMALS: [(char, &str); 2] = [('.', msgid("Period (1.5)")), (',', msgid("Comma (1,5)"))];
+
+/// Maximum width of a column in the import preview, in characters.
+const PREVIEW_CHARS_MAX: usize = 30;
+
+/// Maximum width of the import preview, in pixels.
+const PREVIEW_PIXELS_MAX: i32 = 640;
 
 /// A new document imported from a file.
 #[derive(Debug)]
@@ -110,7 +116,8 @@ async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<I
         };
         options.text = Some(form);
     }
-    let imported = in_background(move || process::read(&bytes, &options, random_client_id())).await?;
+    let import = in_background(move || process::read(&bytes, &options, random_client_id()));
+    let imported = with_progress(window, &tr!("Importing “{name}”…", name), import).await?;
     let ImportedSpreadsheet { updates, losses } = imported.map_err(error_message)?;
     let heading = tr!("Open “{name}”?", name);
     if !confirm_data_loss(window, &heading, &losses, tr("_Open")).await {
@@ -218,7 +225,8 @@ async fn prompt_import_options(
     }
     let choices = gtk::Box::builder().spacing(8).homogeneous(true).build();
     [&encoding, &separator, &decimal].into_iter().for_each(|choice| choices.append(choice));
-    let scroller = gtk::ScrolledWindow::builder().child(&rows).min_content_height(180).build();
+    let scroller = gtk::ScrolledWindow::builder().child(&rows).min_content_height(240).build();
+    scroller.set_min_content_width((window.width() - 120).clamp(0, PREVIEW_PIXELS_MAX));
     let content = vbox(12, &[&choices, &scroller]);
     let dialog = form_dialog(window, [&tr!("Import settings for “{name}”", name), "", tr("_Open")], &content);
     Ok(present(&dialog, || ()).await.map(|()| form()))
@@ -236,8 +244,14 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
     grid.remove_all();
     for (row, texts) in rows.iter().enumerate() {
         for (col, text) in texts.iter().enumerate() {
-            let label = gtk::Label::builder().label(text).xalign(0.0).max_width_chars(30);
+            // Without a minimum width, the labels shrink to “…” instead of scrolling.
+            let width = text.chars().count().min(PREVIEW_CHARS_MAX) as i32 + 1;
+            let label =
+                gtk::Label::builder().label(text).xalign(0.0).width_chars(width).max_width_chars(width);
             let label = label.ellipsize(gtk::pango::EllipsizeMode::End).single_line_mode(true).build();
+            if row == 0 {
+                label.add_css_class("heading");
+            }
             grid.attach(&label, col as i32, row as i32, 1, 1);
         }
     }
@@ -260,17 +274,22 @@ pub(super) async fn confirm_data_loss_near(
     losses: &Losses,
     places: &LossPlaces,
 ) -> bool {
+    let parts = describe_losses(losses, places);
+    let body = tr!("The following won’t be preserved:\n• {parts}", parts);
+    losses.is_empty() || present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
+}
+
+/// Returns the items of a bulleted list, without the first bullet.
+pub(super) fn describe_losses(losses: &Losses, places: &LossPlaces) -> String {
     let parts =
         losses.localized_descriptions(plural).into_iter().zip(places.of(losses)).map(|(loss, places)| {
             let places = places.join("”, “");
             if places.is_empty() { loss } else { tr!("{loss}, near “{places}”", loss, places) }
         });
-    let parts = parts.collect::<Vec<_>>().join("\n• ");
-    let body = tr!("The following won’t be preserved:\n• {parts}", parts);
-    losses.is_empty() || present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
+    parts.collect::<Vec<_>>().join("\n• ")
 }
 
-fn show_message(window: &adw::ApplicationWindow, heading: &str, message: &str) {
+pub(super) fn show_message(window: &adw::ApplicationWindow, heading: &str, message: &str) {
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)

@@ -23,13 +23,16 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{confirm_data_loss, confirm_data_loss_near, error_message, in_background, spawn_task};
+use super::files::{
+    confirm_data_loss, confirm_data_loss_near, describe_losses, error_message, in_background, show_message,
+    spawn_task,
+};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
 use crate::text::print;
-use crate::ui::dialogs::{choose_file, message_dialog};
+use crate::ui::dialogs::{choose_file, message_dialog, with_progress};
 use crate::ui::printing;
 
 /// Maximum number of entries to visit in a folder of notes. This guards against symlink cycles.
@@ -43,6 +46,7 @@ const CHART_PIXELS: i32 = 1_200;
 struct ImportResponse {
     /// The ID of the new document, or `None` if no document was created.
     id: Option<String>,
+    kind: Option<DocumentKind>,
     not_kept: Losses,
     #[serde(default)]
     not_kept_near: LossPlaces,
@@ -61,10 +65,9 @@ pub(super) async fn open(
     let address = format!("/imports?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
     let file = Bytes::from(in_background(move || read_or_zip(&path)).await??);
     let send = async |address: &str| {
-        let answer = api
-            .fetch_bytes(Method::POST, address, Body::File(file.clone()))
-            .await
-            .map_err(|it| it.to_string())?;
+        let request = api.fetch_bytes(Method::POST, address, Body::File(file.clone()));
+        let answer = with_progress(window, &tr!("Importing “{name}”…", name), request).await;
+        let answer = answer.map_err(|it| it.to_string())?;
         serde_json::from_slice::<ImportResponse>(&answer)
             .map_err(|_| tr("The server sent an invalid response.").to_owned())
     };
@@ -75,16 +78,16 @@ pub(super) async fn open(
         made = send(&address).await?;
     }
     if let Some(id) = made.id.and_then(|id| id.parse().ok()) {
-        app.emit(AppMsg::Open(id, DocumentKind::Text));
+        app.emit(AppMsg::Open(id, made.kind.unwrap_or(DocumentKind::Text)));
     }
     if !made.others.is_empty() {
         let count = made.others.len() + 1;
-        app.emit(AppMsg::Notice(trn!(
-            "Imported {count} document.",
-            "Imported {count} documents.",
-            count,
-            count
-        )));
+        let mut report = trn!("Imported {count} document.", "Imported {count} documents.", count, count);
+        if !made.not_kept.is_empty() {
+            let losses = describe_losses(&made.not_kept, &made.not_kept_near);
+            report = format!("{report}\n\n{}\n• {losses}", tr("The following wasn’t preserved:"));
+        }
+        show_message(window, &tr!("Imported “{name}”", name), &report);
     }
     Ok(())
 }

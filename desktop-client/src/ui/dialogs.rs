@@ -1,7 +1,8 @@
 //! Dialogs and other secondary windows.
 
 use std::path::PathBuf;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
+use std::time::Duration;
 
 use adw::prelude::*;
 use gtk::glib;
@@ -21,6 +22,34 @@ pub const YES: &str = "yes";
 
 /// Maximum title length in a heading, in characters.
 const HEADING_CHARS_MAX: usize = 60;
+
+/// The time after which a task shows its progress, and the interval between the progress bar's steps.
+const PROGRESS_DELAY: Duration = Duration::from_millis(500);
+const PROGRESS_STEP: Duration = Duration::from_millis(100);
+
+/// Waits for `work`, and shows a progress bar if it takes a while. Closing the dialog does not stop the work.
+pub async fn with_progress<T>(
+    window: &impl IsA<gtk::Window>,
+    heading: &str,
+    work: impl Future<Output = T>,
+) -> T {
+    let mut work = pin!(work);
+    if let Ok(result) = glib::future_with_timeout(PROGRESS_DELAY, &mut work).await {
+        return result;
+    }
+    let bar: gtk::ProgressBar = with_accessible_name(heading);
+    let dialog = adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading);
+    let dialog = dialog.extra_child(&bar).build();
+    dialog.add_response("close", tr("_Close"));
+    dialog.present();
+    loop {
+        bar.pulse();
+        if let Ok(result) = glib::future_with_timeout(PROGRESS_STEP, &mut work).await {
+            dialog.close();
+            return result;
+        }
+    }
+}
 
 /// Prompts for a line of text, prefilled with `text`, and returns the trimmed input unless the user cancels.
 /// `hint` is shown above the field. Empty input is only allowed if there is a hint.

@@ -59,6 +59,27 @@ await serve({
     await until('both images are shown', async () => await widths() === '2,1' || await widths())
     const [download] = await Promise.all([ana.waitForEvent('download'), ana.getByText('a b.pdf').click({ modifiers: ['Control'] })])
     assert.equal(download.suggestedFilename(), 'a b.pdf')
+
+    // A Notion download ends with one report, and its pages link to its databases.
+    const [home, tasks] = ['1', '2'].map(digit => digit.repeat(32))
+    const part = zipSync({
+      [`Home ${home}.md`]: Buffer.from(`# Home\n\n[All tasks](Tasks%20${tasks}.csv) ![](gone.png)\n`),
+      [`Tasks ${tasks}.csv`]: Buffer.from('Name\nDig\n')
+    })
+    await ana.goto('/')
+    const [picker] = await Promise.all([ana.waitForEvent('filechooser'), click('button', 'Open file')])
+    await picker.setFiles({ name: 'Export.zip', mimeType: 'application/zip', buffer: Buffer.from(zipSync({ 'Part-1.zip': part })) })
+    await click('button', 'Open')
+    const report = ana.getByRole('dialog', { name: 'Imported “Export.zip”' })
+    await report.getByText('Imported 2 documents.').waitFor()
+    await report.getByText('1 image, near “Home”').waitFor()
+    await accessible(ana)
+    await Promise.all([ana.waitForEvent('load'), click('button', 'View documents')])
+    await ana.getByRole('link', { name: 'Home' }).first().click()
+    await has('# Home')
+    await click('button', 'Preview')
+    await click('link', 'All tasks')
+    await until('the spreadsheet is open', async () => (await ana.title()).includes('Tasks'))
     return faults
   }
 })

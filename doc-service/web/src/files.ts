@@ -8,6 +8,9 @@ import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, setText } from './ui/dom'
 
+/** The time after which an import shows its progress. */
+const PROGRESS_DELAY_MS = 500
+
 /** Prompts for a file and imports it as a document. */
 export function openFile(): void {
   const input = h('input', { type: 'file', accept: IMPORT_EXTENSIONS.map(extension => `.${extension}`).join() })
@@ -48,8 +51,10 @@ const openErrorHandler = (name: string) => (error: Error) =>
  */
 async function createDocuments(name: string, file: Blob, shownName = name): Promise<void> {
   const send = async (lossless: boolean): Promise<Partial<ImportedDocument>> => {
-    const made = await upload<Partial<ImportedDocument>>(`/imports?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
-    if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
+    const path = `/imports?name=${encodeURIComponent(name)}&lossless=${lossless}`
+    const made = await withProgress(shownName, upload<Partial<ImportedDocument>>(path, file))
+    if (made.others !== undefined) showReport(shownName, made.others.length + 1, made)
+    else if (made.id !== undefined) location.assign(pagePath(made.id))
     return made
   }
   const { id, not_kept: losses = {}, not_kept_near: places } = await send(true)
@@ -58,12 +63,39 @@ async function createDocuments(name: string, file: Blob, shownName = name): Prom
     openDialog(messages.files.openQuestion(shownName), lossWarnings(losses, places ?? {}), { label: messages.files.open, run })
 }
 
+/** Shows a progress bar if an import takes a while. Closing the dialog does not stop the import. */
+async function withProgress<T>(name: string, work: Promise<T>): Promise<T> {
+  const title = messages.files.importing(name)
+  let dialog: HTMLDialogElement | undefined
+  const timer = setTimeout(() => {
+    dialog = openDialog(title, [h('progress', { 'aria-label': title })])
+  }, PROGRESS_DELAY_MS)
+  try {
+    return await work
+  } finally {
+    clearTimeout(timer)
+    dialog?.close()
+  }
+}
+
+/** Reports the result of importing several documents. */
+function showReport(
+  name: string,
+  count: number,
+  { not_kept: losses = {}, not_kept_near: places }: Partial<ImportedDocument>,
+): void {
+  const lost = Object.keys(losses).length === 0 ? [] : lossWarnings(losses, places ?? {}, messages.files.wasNotKept)
+  const run = async (): Promise<void> => location.assign(LIST_PATH)
+  const action = { label: messages.files.showAll, dismiss: messages.close, run }
+  openDialog(messages.files.opened(name), [h('p', {}, messages.files.importedCount(count)), ...lost], action)
+}
+
 /**
  * Imports a file and opens the document, after telling the user about any content that cannot be imported.
  */
 async function create(file: File, form: Partial<CsvDialect>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
-  const { id, not_kept: losses } = await upload<ImportedDocument>(`/imports?${query.toString()}`, file)
+  const { id, not_kept: losses } = await withProgress(file.name, upload<ImportedDocument>(`/imports?${query.toString()}`, file))
   const show = async (): Promise<void> => location.assign(pagePath(id))
   if (Object.keys(losses).length === 0) return await show()
   openDialog(messages.files.opened(file.name), lossWarnings(losses), { label: messages.files.show, run: show })
@@ -139,7 +171,7 @@ async function openText(file: File): Promise<void> {
       errorText,
     ],
     { label: messages.files.open, run: async () => await create(file, form()) },
-  )
+  ).classList.add('medium')
 }
 
 /** Exports a document, first warning the user about content that the format does not support. */
@@ -170,13 +202,13 @@ export function save(content: Blob, name: string): void {
   setTimeout(() => URL.revokeObjectURL(address), 10_000)
 }
 
-function lossWarnings(losses: Losses, places: LossPlaces = {}): HTMLElement[] {
+function lossWarnings(losses: Losses, places: LossPlaces = {}, intro = messages.files.notKept): HTMLElement[] {
   const parts = Object.entries(losses) as Array<[keyof Losses, number]>
   const name = (part: keyof Losses, count: number): string => {
     const loss = (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
     return places[part]?.length ? messages.files.near(loss, places[part].join('”, “')) : loss
   }
-  return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
+  return [h('p', {}, intro), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 
 /** The user's locale in the service's format, such as `de_DE`. */

@@ -70,6 +70,8 @@ mod chart_tests;
 #[cfg(test)]
 mod dialect_tests;
 #[cfg(test)]
+mod foreign_tests;
+#[cfg(test)]
 mod formatting_tests;
 #[cfg(test)]
 mod tests;

@@ -165,6 +165,14 @@ pub enum LossKind {
     /// Files in an archive that were skipped: hidden files, and anything other than notes and the files they
     /// use.
     Files,
+    /// Elements, styles and parts of a file that the importer does not know. Any text in them may be kept.
+    Unrecognized,
+}
+
+/// Returns true if a name is in a list of names separated by spaces. Importers list what they know, and
+/// report everything else as [`LossKind::Unrecognized`].
+pub(crate) fn is_listed(list: &str, name: &str) -> bool {
+    list.split(' ').any(|it| it == name)
 }
 
 impl Losses {
@@ -309,6 +317,9 @@ impl LossKind {
                 msgid_plural("{count} large range (truncated)", "{count} large ranges (truncated)")
             }
             LossKind::Files => msgid_plural("{count} other file", "{count} other files"),
+            LossKind::Unrecognized => {
+                msgid_plural("{count} unrecognized feature", "{count} unrecognized features")
+            }
             LossKind::SheetFormulas => msgid_plural(
                 "formulas on {count} sheet (converted to values)",
                 "formulas on {count} sheets (converted to values)",

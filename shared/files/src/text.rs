@@ -2,21 +2,25 @@
 //! detected automatically. The user can override the result in the import preview.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8};
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::document::genesis::FIRST_NAME;
 use rustidocs_sheet::exchange::csv::unescape_formula;
-use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::exchange::imported_workbook::{
+    ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
+};
 use rustidocs_sheet::exchange::pasted::split_field;
 use rustidocs_sheet::format::format_value;
-use rustidocs_sheet::{CellInput, InputContext, Locale, Position, Style};
+use rustidocs_sheet::{Axis, CellInput, InputContext, Locale, Position, Style};
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::FileError;
-use super::losses::{LossKind, Losses};
+use super::losses::{LossKind, Losses, is_listed};
+use super::xlsx::DIGIT_PIXELS;
 
 /// The encodings that the import dialog offers, in addition to the detected one.
 pub const ENCODINGS: [&str; 7] =
@@ -30,6 +34,13 @@ const SAMPLE_BYTES: usize = 64 * 1024;
 
 /// Maximum number of rows and columns in a preview.
 const PREVIEW_LINES: usize = 12;
+
+/// The space around the text of a fitted column, and the column's maximum width, in pixels.
+const PADDING_PIXELS: f64 = 16.0;
+const FITTED_PIXELS_MAX: f64 = 400.0;
+
+/// The words that head a column of postal codes.
+const POSTAL_HEADERS: &str = "zip zipcode postal postalcode postcode plz postleitzahl";
 
 /// The dialect of a delimited text file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -116,7 +127,11 @@ pub(super) fn read(
     let typed = CellInput::parse_all(&texts, &context);
     let (mut styles, mut places) = (Vec::new(), HashMap::new());
     let (mut cells, mut looks) = (Vec::with_capacity(typed.len()), Vec::new());
-    for ((at, field), typed) in fields.iter().zip(typed) {
+    let codes = code_columns(&fields);
+    for ((at, field), mut typed) in fields.iter().zip(typed) {
+        if codes.contains(&at.col) && is_digits(field) {
+            typed = CellInput::Text(field.to_string());
+        }
         if let CellInput::Number(_, Some(format)) = &typed {
             let place = *places.entry(format.clone()).or_insert_with(|| {
                 styles.push(Style { number_format: Some(format.clone()), ..Style::default() });
@@ -131,9 +146,61 @@ pub(super) fn read(
         };
         cells.push(ImportedCell { at: *at, value, formula: None });
     }
-    let sheet =
-        ImportedSheet { name: FIRST_NAME.to_owned(), cells, styles: looks, ..ImportedSheet::default() };
+    let lines = fitted_columns(&fields);
+    let sheet = ImportedSheet {
+        name: FIRST_NAME.to_owned(),
+        cells,
+        styles: looks,
+        lines,
+        ..ImportedSheet::default()
+    };
     Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
+}
+
+/// Returns the columns whose numbers are codes, which must all be text. Either the header names postal codes,
+/// or all of the codes have the same length and one starts with a zero.
+fn code_columns(fields: &[(Position, Cow<'_, str>)]) -> BTreeSet<usize> {
+    let mut codes = BTreeSet::new();
+    let mut padded = BTreeSet::new();
+    let mut lengths: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
+    for (at, field) in fields {
+        if is_digits(field) {
+            let digits = field.trim();
+            lengths.entry(at.col).or_default().insert(digits.len());
+            padded.extend((digits.len() > 1 && digits.starts_with('0')).then_some(at.col));
+        } else if at.row == 0 {
+            let header = field.to_lowercase();
+            let words: Vec<_> =
+                header.split(|it: char| !it.is_alphabetic()).filter(|it| !it.is_empty()).collect();
+            // The last word says what the column holds: `Zip count` is a number.
+            let subject = words.iter().rfind(|it| **it != "code");
+            codes.extend(subject.is_some_and(|it| is_listed(POSTAL_HEADERS, it)).then_some(at.col));
+        }
+    }
+    codes.extend(padded.into_iter().filter(|col| lengths.get(col).is_some_and(|it| it.len() == 1)));
+    codes
+}
+
+fn is_digits(field: &str) -> bool {
+    !field.trim().is_empty() && field.trim().bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns the widths of the columns whose longest field does not fit in the default width.
+fn fitted_columns(fields: &[(Position, Cow<'_, str>)]) -> Vec<ImportedDimension> {
+    // East Asian characters are twice as wide.
+    let width = |line: &str| line.chars().map(|it| if it >= '\u{2e80}' { 2 } else { 1 }).sum::<usize>();
+    let mut longest: BTreeMap<usize, usize> = BTreeMap::new();
+    for (at, field) in fields {
+        let letters = longest.entry(at.col).or_default();
+        *letters = field.lines().map(width).fold(*letters, usize::max);
+    }
+    let fit = |(at, letters): (usize, usize)| {
+        let pixels = (letters as f64 * DIGIT_PIXELS + PADDING_PIXELS).round().min(FITTED_PIXELS_MAX);
+        let range = DimensionRange { axis: Axis::Col, at, count: 1 };
+        let column = ImportedDimension { range, size: Some(pixels), hidden: false, style: None };
+        (pixels > Axis::Col.default_size()).then_some(column)
+    };
+    longest.into_iter().filter_map(fit).collect()
 }
 
 /// Returns a file's text, without the line that declares its separator, and the characters that were lost.
@@ -304,6 +371,22 @@ mod tests {
         let letters = b"Stra\xdfe;M\xfcller;1,5\nGr\xfc\xdfe;K\xf6ln;2,5\n";
         let late = [&b"a;b\n".repeat(SAMPLE_BYTES)[..], &letters[..]].concat();
         assert_eq!(detect_dialect(&late).0, "windows-1252");
+    }
+
+    #[test]
+    fn codes_in_a_column_are_all_text() {
+        let file = b"Id,Billing ZIP code,Zip count,Amount\n02134,501,1,05\n90210,90210,2,120";
+        let (book, _) = read(file, None, &Locale::default()).unwrap();
+        let last_row = book.sheets[0].cells[8..].iter().map(|it| matches!(it.value, CellInput::Text(_)));
+        assert_eq!(last_row.collect::<Vec<_>>(), [true, true, false, false]);
+    }
+
+    #[test]
+    fn columns_are_widened_to_fit_their_text() {
+        let file = format!("a,b,c\n1,someone@example.org,{}", "long ".repeat(100));
+        let (book, _) = read(file.as_bytes(), None, &Locale::default()).unwrap();
+        let widths: Vec<_> = book.sheets[0].lines.iter().map(|it| (it.range.at, it.size)).collect();
+        assert_eq!(widths, [(1, Some(178.0)), (2, Some(FITTED_PIXELS_MAX))]);
     }
 
     #[test]

@@ -4,6 +4,8 @@
 
 #[path = "text_documents/docx.rs"]
 mod docx;
+#[path = "text_documents/exports.rs"]
+mod exports;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -43,6 +45,16 @@ Then:
 4. four
 
 > quoted
+
+> [!WARNING] Careful
+> Hot **tea**.
+
+> [!TIP]
+> Stir.
+
+```c++
+int a;
+```
 
 ```
 fn main() {

@@ -122,7 +122,7 @@ impl Typesetter<'_> {
 
     fn paragraph(&self, paragraph: &Paragraph, next: Option<&FlowBlock>, out: &mut Vec<Strip>) {
         let next = if let Some(FlowBlock::Paragraph(next)) = next { Some(next) } else { None };
-        let Paragraph { style, lists, quotes, background, marker, runs } = paragraph;
+        let Paragraph { style, lists, quotes, background, marker, runs, .. } = paragraph;
         let indent = (*lists as f64 * LIST + *quotes as f64 * QUOTE).min(self.width / 2.0);
         let (left, right) = match style {
             ParagraphStyle::Code => (PADDING, PADDING),

@@ -117,6 +117,34 @@ fn vault_that_is_imported_twice_links_to_its_own_notes() {
 }
 
 #[test]
+fn notion_download_becomes_a_document_that_links_to_a_spreadsheet() {
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &[]);
+    let [home, tasks] = ["a", "b"].map(|digit| digit.repeat(32));
+    let page = format!("# Home\n\n[Tasks](Home%20{home}/Tasks%20{tasks}.csv)\n");
+    let files = [
+        (format!("Home {home}.md"), page.as_bytes()),
+        (format!("Home {home}/Tasks {tasks}.csv"), &b"Name,Hours\nDig,1.5\n"[..]),
+    ];
+    let part = rustidocs_files::prose::zip(files).unwrap();
+    let download = rustidocs_files::prose::zip([("Export-1-Part-1.zip".to_owned(), &part[..])]).unwrap();
+
+    let imported = import(&stage.service, "name=Export.zip", &download);
+    let sheet = &imported["others"][0];
+    assert_eq!([&imported["title"], &sheet["title"], &sheet["kind"]], ["Home", "Tasks", "sheet"]);
+    let get = |document: &Value, rest: &str| {
+        request(
+            &stage.service,
+            "GET",
+            &format!("/documents/{}/{rest}", document["id"].as_str().unwrap()),
+            None,
+        )
+    };
+    assert_eq!(get(&imported, "content?as=markdown").body, "# Home\n\n[Tasks](./Home/Tasks)\n");
+    assert_eq!(get(&imported, "references?link=./Home/Tasks").json()["data"][0]["id"], sheet["id"]);
+    assert_eq!(get(sheet, "values/A2:B2").json()["values"], json!([["Dig", 1.5]]));
+}
+
+#[test]
 fn values_round_trip_with_libreoffice_and_other_applications() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("files"));
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");

@@ -346,6 +346,10 @@ export const messages = {
     opened: (name: string) => tr('Imported “{name}”', { name }),
     saved: (title: string) => tr('Download “{title}”', { title }),
     notKept: tr('The following won’t be preserved:'),
+    wasNotKept: tr('The following wasn’t preserved:'),
+    importing: (name: string) => tr('Importing “{name}”…', { name }),
+    importedCount: (count: number) => trn('Imported {count} document.', 'Imported {count} documents.', count),
+    showAll: tr('View documents'),
     near: (loss: string, places: string) => tr('{loss}, near “{places}”', { loss, places }),
     howToRead: (name: string) => tr('Import settings for “{name}”', { name }),
     preview: tr('Data preview'),
@@ -427,6 +431,7 @@ export const messages = {
       ranges: (count: number) => trn('{count} linked range', '{count} linked ranges', count),
       cut_ranges: (count: number) => trn('{count} large range (truncated)', '{count} large ranges (truncated)', count),
       files: (count: number) => trn('{count} other file', '{count} other files', count),
+      unrecognized: (count: number) => trn('{count} unrecognized feature', '{count} unrecognized features', count),
     },
   },
 

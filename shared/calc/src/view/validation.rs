@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use rustidocs_sheet::data::validation::{DataValidation, ValidationSource};
 use rustidocs_sheet::exchange::plain::NumberOrigin;
 use rustidocs_sheet::format::NumberFormat;
-use rustidocs_sheet::{Cell, CellInput, CellKey, Position, Workbook, formula};
+use rustidocs_sheet::{Cell, CellInput, CellKey, CellRange, Position, Sheet, Workbook, formula};
 
 use crate::value::{CalcValue, Values};
 
@@ -48,7 +48,11 @@ impl Values {
     pub fn dropdown(&self, workbook: &Workbook, sheet: &str, at: Position) -> Option<DropdownList> {
         let choices = workbook.validation_at(sheet, at)?;
         let source = workbook.validation_input(sheet, choices);
-        Some(DropdownList { items: self.dropdown_items(workbook, choices)?, strict: choices.strict, source })
+        Some(DropdownList {
+            items: self.dropdown_items(workbook, choices, (sheet, at))?,
+            strict: choices.strict,
+            source,
+        })
     }
 
     /// Validates cell input. Formulas and empty input are always valid.
@@ -74,8 +78,13 @@ impl Values {
         }
     }
 
-    /// Returns the items of a dropdown list, or `None` if its source range was deleted or is too large.
-    fn dropdown_items(&self, workbook: &Workbook, choices: &DataValidation) -> Option<Vec<DropdownItem>> {
+    /// Returns the items of a dropdown list, or `None` if its source has no cells or too many.
+    fn dropdown_items(
+        &self,
+        workbook: &Workbook,
+        choices: &DataValidation,
+        cell: (&str, Position),
+    ) -> Option<Vec<DropdownItem>> {
         let stored = match &choices.source {
             ValidationSource::Items(items) => {
                 let word = |word: &String| DropdownItem { shown: word.clone(), typed: word.clone() };
@@ -83,18 +92,13 @@ impl Values {
             }
             ValidationSource::Cells(stored) => stored,
         };
-        let named = stored.strip_prefix('=').and_then(|name| workbook.resolve_location(name, ""));
-        let (sheet, mut range) = match formula::resolve_range(stored, workbook) {
-            Some((sheet, range)) => (sheet, range),
-            None => named.and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)))?,
+        let read = |sheet: &Sheet, range| {
+            let values = self.source_cells(sheet, range)?.into_iter().map(|key| self.cell_value(sheet, key));
+            let filled = values.filter(|value| *value != CalcValue::Nothing);
+            Some(filled.map(|value| value.format_for_display(None, sheet.locale())).collect())
         };
-        if range.cell_count() > READ_CELLS_MAX {
-            // Read whole columns only up to the last used cell.
-            range = range.clipped_to(self.used_extent(sheet));
-        }
-        if range.cell_count() > READ_CELLS_MAX {
-            return None;
-        }
+        let (sheet, range) =
+            workbook.list_source(&formula::to_display(stored, workbook, None), cell, &read).ok()?;
         let mut seen = HashSet::new();
         let word = |key: CellKey| {
             let typed = match (sheet.cell(key), self.cell_value(sheet, key)) {
@@ -111,9 +115,19 @@ impl Values {
             };
             Some(DropdownItem { shown: self.display_text(sheet, key), typed })
         };
-        let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+        let keys = self.source_cells(sheet, range)?.into_iter();
         let items = keys.filter_map(word).filter(|word| !word.shown.is_empty());
         Some(items.filter(|word| seen.insert(word.shown.clone())).collect())
+    }
+
+    /// Returns the cells of a range, or `None` if there are too many.
+    fn source_cells(&self, sheet: &Sheet, mut range: CellRange) -> Option<Vec<CellKey>> {
+        if range.cell_count() > READ_CELLS_MAX {
+            // Read whole columns only up to the last used cell.
+            range = range.clipped_to(self.used_extent(sheet));
+        }
+        let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+        (range.cell_count() <= READ_CELLS_MAX).then(|| keys.collect())
     }
 }
 

@@ -153,7 +153,10 @@ impl Reader<'_> {
             self.styles.push(self.named.cell_style(name));
             self.styles.len() - 1
         });
-        if let Some(link) = cell.find_all("a").first().and_then(|link| link.attribute("href")) {
+        let lines = cell.children.iter().filter(|it| it.name() == "p");
+        if let Some(link) =
+            lines.flat_map(|line| line.find_all("a")).next().and_then(|link| link.attribute("href"))
+        {
             let link = if link.starts_with('#') { link.replacen('.', "!", 1) } else { link };
             self.losses.add_if(LossKind::Links, !is_link(&link));
             self.styles

@@ -1,33 +1,40 @@
 //! Reads OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads the values and
 //! formulas, `styles` reads the styles, `names` reads the defined names, and `layout` reads everything else.
+//! `content` reports what is not imported.
 
 use std::collections::{BTreeMap, HashMap};
-use std::io::{Cursor, Write};
+use std::io::Cursor;
 
 use calamine::{Ods, OdsError, Reader, SheetVisible};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{CellInput, Locale, Position, Style};
+use shared::limits::FILE_BYTES_MAX;
 
 use super::FileError;
 use super::cached_values::replace_with_value;
 use super::losses::{LossKind, Losses};
-use super::package::{Package, attribute, corrupt_file_error, flag};
+use super::package::{Package, corrupt_file_error};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 use super::xlsx::scope::WorkbookScope;
 use crate::binary::{constant_cell, used_cells};
 
+mod content;
 mod layout;
 mod names;
 mod styles;
 #[cfg(test)]
 mod tests;
 
-/// Adds the `mimetype` part, which is optional but which calamine requires.
-fn with_mimetype(file: &[u8]) -> zip::result::ZipResult<Vec<u8>> {
-    let mut zip = zip::ZipWriter::new_append(Cursor::new(file.to_vec()))?;
-    zip.start_file("mimetype", zip::write::SimpleFileOptions::default())?;
-    zip.write_all(b"application/vnd.oasis.opendocument.spreadsheet")?;
-    Ok(zip.finish()?.into_inner())
+/// Builds a file that calamine reads correctly. It requires the `mimetype` part, which is optional.
+fn repackage(package: &mut Package<'_>) -> Result<Vec<u8>, FileError> {
+    const MANIFEST: &str = "META-INF/manifest.xml";
+    let manifest = package.bytes(MANIFEST, FILE_BYTES_MAX)?.unwrap_or_default();
+    let parts = [
+        ("mimetype", &b"application/vnd.oasis.opendocument.spreadsheet"[..]),
+        (MANIFEST, &manifest),
+        ("content.xml", &content::clean(package)?),
+    ];
+    crate::prose::zip(parts.map(|(path, bytes)| (path.to_owned(), bytes)))
 }
 
 /// Reads a file.
@@ -40,10 +47,9 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         LossKind::Charts,
         package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
     );
-    count_losses(&mut package, &mut losses)?;
+    let needs_cleaning = content::count_losses(&mut package, &mut losses)?;
     let mut layouts = layout::read(&mut package, locale, &mut book.styles, &mut losses)?;
-    let file =
-        if package.contains("mimetype") { file } else { &with_mimetype(file).map_err(corrupt_file_error)? };
+    let file = if package.contains("mimetype") && !needs_cleaning { file } else { &repackage(&mut package)? };
     let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(to_file_error)?;
     let mut scope = WorkbookScope::new(workbook.sheet_names());
     let (names, others) = scope.define(names::read(&mut package, &mut losses)?);
@@ -89,31 +95,6 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     }
     losses.add_if(LossKind::SheetRanges, scope.has_sheet_ranges.get());
     Ok((book, losses))
-}
-
-/// Counts the features that are lost on import. Cell values are not included in the count.
-fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
-    package.visit_elements("content.xml", |element| {
-        let breaks_page = || attribute(element, "break-before").is_some_and(|it| it == "page");
-        let is_rotated = || attribute(element, "rotation-angle").is_some_and(|it| it != "0");
-        let kind = match element.local_name().as_ref() {
-            "conditional-format" => LossKind::ConditionalFormats,
-            "content-validation" => LossKind::InputRules,
-            "table-row-group" | "table-column-group" => LossKind::Groups,
-            "database-range" if flag(element, "display-filter-buttons") => LossKind::Filters,
-            "table" if flag(element, "protected") => LossKind::Protection,
-            "sparkline" => LossKind::Sparklines,
-            "table-header-rows" | "table-header-columns" => LossKind::PageDetails,
-            "table-row-properties" | "table-column-properties" if breaks_page() => LossKind::PageDetails,
-            "table-cell-properties" if is_rotated() => LossKind::CellDetails,
-            "filter" => LossKind::Filters,
-            "custom-shape" | "text-box" | "control" | "line" => LossKind::Shapes,
-            "data-pilot-table" => LossKind::PivotTables,
-            _ => return Ok(()),
-        };
-        losses.add(kind, 1);
-        Ok(())
-    })
 }
 
 /// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use pulldown_cmark::Alignment;
-use pulldown_cmark::{Event, Tag, TagEnd};
+use pulldown_cmark::{BlockQuoteKind, CodeBlockKind, Event, Tag, TagEnd};
 use rustidocs_markdown::{PAGE_BREAK, callout_color};
 
 use super::tokens::{MarkdownToken, ParsedMarkdown};
@@ -52,6 +52,10 @@ pub struct Paragraph {
     pub quotes: usize,
     /// The background of the enclosing callout, as red, green and blue.
     pub background: Option<[u8; 3]>,
+    /// The kind of callout that starts here, such as `warning`. It is empty for an ordinary quote.
+    pub starts_quote: Option<String>,
+    /// The language of the code block that starts here, which may be empty.
+    pub starts_code: Option<String>,
     /// The list marker, if this paragraph starts an item.
     pub marker: Option<Marker>,
     /// The paragraph's content.
@@ -186,6 +190,9 @@ struct Builder {
     quotes: Vec<Option<[u8; 3]>>,
     /// The marker of a list item whose first paragraph has not started yet.
     marker: Option<Marker>,
+    /// The quote and the code block whose first paragraph has not ended yet.
+    starts_quote: Option<String>,
+    starts_code: Option<String>,
     /// Counts of open formatting elements, by HTML tag name.
     formats: BTreeMap<String, isize>,
     link: Option<LinkTarget>,
@@ -285,8 +292,17 @@ impl Builder {
                 };
                 self.headings += 1;
             }
-            Tag::CodeBlock(_) => self.style = ParagraphStyle::Code,
-            Tag::BlockQuote(kind) => self.quotes.push(kind.map(callout_color)),
+            Tag::CodeBlock(kind) => {
+                self.style = ParagraphStyle::Code;
+                let info = if let CodeBlockKind::Fenced(info) = kind { info } else { "" };
+                self.starts_code = Some(info.split_whitespace().next().unwrap_or_default().to_owned());
+            }
+            Tag::BlockQuote(kind) => {
+                if self.quotes.is_empty() {
+                    self.starts_quote = Some(kind.map_or("", callout_name).to_owned());
+                }
+                self.quotes.push(kind.map(callout_color));
+            }
             Tag::List(start) => {
                 self.lists
                     .push(start.map_or(Marker::Bullet, |number| Marker::Number { number, is_first: true }));
@@ -369,9 +385,21 @@ impl Builder {
                 lists: self.lists.len().min(DEPTH_MAX),
                 quotes: self.quotes.len().min(DEPTH_MAX),
                 background: color.map(|color| color.map(|part| 255 - (255 - part) / 8)),
+                starts_quote: self.starts_quote.take().filter(|_| !self.quotes.is_empty()),
+                starts_code: self.starts_code.take(),
                 marker: self.marker.take(),
                 runs: std::mem::take(&mut self.runs),
             }));
         }
+    }
+}
+
+fn callout_name(kind: BlockQuoteKind) -> &'static str {
+    match kind {
+        BlockQuoteKind::Note => "note",
+        BlockQuoteKind::Tip => "tip",
+        BlockQuoteKind::Important => "important",
+        BlockQuoteKind::Warning => "warning",
+        BlockQuoteKind::Caution => "caution",
     }
 }

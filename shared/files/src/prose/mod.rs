@@ -22,7 +22,7 @@
 //!
 //! Import: docx is converted to HTML, and HTML to Markdown.
 //!
-//! - `notes`: the documents in a file or archive, with their images.
+//! - `notes`: the documents in a file or archive, with their images. `notion`: Notion's export.
 //! - `docx`: reads and writes Word's format. `from_html`: converts HTML to Markdown.
 //! - `line_endings`: records a text file's line endings, and restores them on export.
 //! - `marks`: tracks the positions of comments and suggestions through a conversion.
@@ -42,6 +42,7 @@ mod from_html;
 mod line_endings;
 mod marks;
 mod notes;
+mod notion;
 mod text;
 mod to_html;
 mod tokens;
@@ -54,6 +55,9 @@ pub use text::{EmbedContent, TextExport, TextFile};
 
 /// Maximum number of notes per archive.
 const NOTES_MAX: usize = 500;
+
+/// Maximum number of zip files inside an archive.
+const ARCHIVE_PARTS_MAX: usize = 32;
 
 /// Maximum total size in bytes of the text and images imported from or exported to one file. An image that is
 /// stored several times is counted each time.

@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 use shared::limits::FILE_BYTES_MAX;
 
 use super::{
-    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html, line_endings, scheme,
+    ARCHIVE_PARTS_MAX, CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html,
+    line_endings, notion, scheme,
 };
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
@@ -28,6 +29,9 @@ use crate::package::{Package, resolve_path};
 
 /// Number of bytes at the start of clipboard HTML that are searched for its source.
 const COPY_HEAD_BYTES_MAX: usize = 4_096;
+
+/// Maximum size of a linked style sheet, in bytes.
+const STYLE_SHEET_BYTES_MAX: usize = 1 << 20;
 
 /// The imported documents.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -41,6 +45,9 @@ pub struct Notes {
     pub losses: Losses,
     /// The locations of the losses.
     pub places: LossPlaces,
+    /// The name of the document being read, if there are several. It is the location of any loss.
+    #[serde(skip)]
+    current: Option<String>,
 }
 
 /// An imported document.
@@ -52,6 +59,8 @@ pub struct Note {
     pub folder: String,
     /// The document's source text.
     pub text: String,
+    /// True if the text is CSV, from which a spreadsheet is to be created.
+    pub is_spreadsheet: bool,
     /// The file's line endings and byte order mark, for [`TextExport`](super::TextExport).
     pub line_endings: String,
     /// Maps the name of each image and attachment to its key in [`Notes::pictures`].
@@ -104,12 +113,46 @@ pub fn copy_source(html: &[u8]) -> Option<String> {
 
 /// Imports the named file on the current thread.
 pub(crate) fn read(file: &[u8], name: &str) -> Result<Notes, FileError> {
-    let (mut reader, (stem, ending)) = (Reader::default(), split_extension(name));
-    if ending == "zip" {
-        return reader.read_archive(file, stem);
+    let (stem, ending) = split_extension(name);
+    if ending != "zip" {
+        let mut reader = Reader::default();
+        reader.add_note(file, name)?;
+        return Ok(reader.read);
     }
-    reader.add_note(file, name)?;
-    Ok(reader.read)
+    let mut outer = Package::open(file)?;
+    let parts = inner_archives(&mut outer)?;
+    let archives = match &parts[..] {
+        [] => vec![outer],
+        parts => parts.iter().map(|part| Package::open(part)).collect::<Result<_, _>>()?,
+    };
+    Reader { archives, ..Reader::default() }.read_archives(stem)
+}
+
+/// Returns the zip files in an archive that contains nothing else, such as Notion's download.
+fn inner_archives(outer: &mut Package<'_>) -> Result<Vec<Vec<u8>>, FileError> {
+    let paths: Vec<_> = outer.paths("").into_iter().filter(|it| is_visible_file(it)).collect();
+    if paths.iter().any(|it| split_extension(it).1 != "zip") {
+        return Ok(Vec::new());
+    }
+    if paths.len() > ARCHIVE_PARTS_MAX {
+        return Err(FileError::TooLarge(format!("it contains more than {ARCHIVE_PARTS_MAX} zip files")));
+    }
+    let mut parts = Vec::new();
+    let mut room = CONTENT_BYTES_MAX;
+    for path in paths {
+        let part = outer.bytes(&path, room)?.ok_or_else(content_too_large)?;
+        room -= part.len();
+        parts.push(part);
+    }
+    Ok(parts)
+}
+
+fn is_visible_file(path: &str) -> bool {
+    !path.ends_with('/') && !path.split('/').any(|step| step.starts_with('.') || step == "__MACOSX")
+}
+
+fn is_document(path: &str) -> bool {
+    DOCUMENTS.contains(&&*split_extension(path).1)
 }
 
 /// Reads clipboard HTML on this thread.
@@ -127,7 +170,8 @@ impl Notes {
     /// Records a loss in or after the paragraph with this text.
     pub(super) fn record_loss(&mut self, kind: LossKind, paragraph: &str) {
         self.losses.add(kind, 1);
-        self.places.add(kind, paragraph.chars().filter(|it| !super::marks::is_mark(*it)));
+        let place = self.current.as_deref().unwrap_or(paragraph);
+        self.places.add(kind, place.chars().filter(|it| !super::marks::is_mark(*it)));
     }
 
     /// Stores a file and returns its key.
@@ -144,7 +188,9 @@ impl Notes {
 #[derive(Default)]
 struct Reader<'f> {
     read: Notes,
-    archive: Option<Package<'f>>,
+    /// The archive, or the parts that it is split into.
+    archives: Vec<Package<'f>>,
+    is_from_notion: bool,
     /// The paths of the archive's files.
     paths: BTreeSet<String>,
     /// Maps each archive file referenced by a note to its key, or to `None` if it was rejected.
@@ -153,19 +199,19 @@ struct Reader<'f> {
     bytes: usize,
 }
 
-impl<'f> Reader<'f> {
-    fn read_archive(mut self, file: &'f [u8], name: &str) -> Result<Notes, FileError> {
-        let archive = Package::open(file)?;
-        let is_hidden = |path: &str| path.split('/').any(|step| step.starts_with('.') || step == "__MACOSX");
-        self.paths =
-            archive.paths("").into_iter().filter(|it| !it.ends_with('/') && !is_hidden(it)).collect();
-        let is_skipped_note = |path: &&String| {
-            is_hidden(path) && !path.contains("__MACOSX") && DOCUMENTS.contains(&&*split_extension(path).1)
-        };
-        self.read.losses.add(LossKind::Files, archive.paths("").iter().filter(is_skipped_note).count());
-        self.archive = Some(archive);
-        let notes: Vec<_> =
-            self.paths.iter().filter(|it| DOCUMENTS.contains(&&*split_extension(it).1)).cloned().collect();
+impl Reader<'_> {
+    fn read_archives(mut self, name: &str) -> Result<Notes, FileError> {
+        let all = self.archives.iter().flat_map(|archive| archive.paths(""));
+        let (visible, hidden): (BTreeSet<_>, _) = all.partition(|it| is_visible_file(it));
+        let skipped = hidden.iter().filter(|it| !it.contains("__MACOSX") && is_document(it));
+        self.read.losses.add(LossKind::Files, skipped.count());
+
+        let pages: Vec<_> = visible.iter().filter(|it| is_document(it) || notion::is_database(it)).collect();
+        self.is_from_notion = notion::is_export(&pages);
+        let is_wanted = |path: &&String| !self.is_from_notion || !notion::is_redundant(path, &visible);
+        let is_note = |path: &&String| self.is_from_notion || is_document(path);
+        let notes: Vec<_> = pages.into_iter().filter(is_wanted).filter(is_note).cloned().collect();
+        self.paths = visible.iter().filter(is_wanted).cloned().collect();
         if notes.len() > NOTES_MAX {
             return Err(FileError::TooLarge(format!("it has more than {NOTES_MAX} notes")));
         }
@@ -173,7 +219,11 @@ impl<'f> Reader<'f> {
         let first = notes.first().ok_or(FileError::Unknown)?;
         let has_one_top = top(first).is_some() && notes.iter().all(|note| top(note) == top(first));
         for note in &notes {
-            let bytes = self.read_entry(note, FILE_BYTES_MAX)?.ok_or_else(content_too_large)?;
+            let bytes =
+                read_entry(&mut self.archives, note, FILE_BYTES_MAX)?.ok_or_else(content_too_large)?;
+            let file_name = note.rsplit('/').next().unwrap_or(note);
+            let place = if self.is_from_notion { notion::title(note, "") } else { file_name.to_owned() };
+            self.read.current = Some(place).filter(|_| notes.len() > 1);
             match self.add_note(&bytes, note) {
                 Ok(read) if notes.len() > 1 => {
                     read.folder = resolve_path(if has_one_top { "" } else { name }, folder_of(note));
@@ -182,6 +232,10 @@ impl<'f> Reader<'f> {
                 Err(error @ FileError::TooLarge(_)) => return Err(error),
                 Err(error) => return Err(FileError::Damaged(format!("{note}: {error}"))),
             }
+        }
+        self.read.current = None;
+        if self.is_from_notion {
+            notion::arrange(&mut self.read, &notes);
         }
         let others = self.paths.iter().filter(|it| !self.shown.contains_key(*it)).count();
         self.read.losses.add(LossKind::Files, others.saturating_sub(notes.len()));
@@ -201,14 +255,20 @@ impl<'f> Reader<'f> {
             }
             _ if is_binary(file) || file.starts_with(b"%PDF") => return Err(FileError::Unknown),
             "html" | "htm" => {
-                let markdown = from_html::convert(&decode_text(file), &mut self.read)?.markdown;
+                let markdown = self.convert_page(&decode_text(file), folder)?;
                 (self.import_images(&markdown, folder)?, stem)
             }
+            "md" if self.is_from_notion => {
+                (self.import_images(&notion::convert(&decode_text(file)), folder)?, stem)
+            }
             "md" | "markdown" => (self.import_images(&decode_text(file), folder)?, stem),
+            "csv" if self.is_from_notion => {
+                (Note { text: decode_text(file), is_spreadsheet: true, ..Note::default() }, stem)
+            }
             _ => (Note { text: decode_text(file), ..Note::default() }, name),
         };
         self.count_bytes(note.text.len())?;
-        if !matches!(&*ending, "docx" | "html" | "htm") {
+        if !matches!(&*ending, "docx" | "html" | "htm") && !self.is_from_notion {
             note.line_endings = line_endings::detect(file);
             if line_endings::restore(&note.text, &note.line_endings).as_bytes() != file {
                 self.read.record_loss(LossKind::ExactSource, name);
@@ -216,8 +276,27 @@ impl<'f> Reader<'f> {
         }
         let has_markdown = matches!(&*ending, "docx" | "html" | "htm" | "md" | "markdown");
         let title = if title.trim().is_empty() { name } else { title }.replace(char::is_control, " ");
-        let title = rustidocs_markdown::title_for_import(&title, has_markdown);
+        let title = match self.is_from_notion {
+            true => notion::title(path, if has_markdown { &note.text } else { "" }),
+            false => title,
+        };
+        let title = if note.is_spreadsheet {
+            title
+        } else {
+            rustidocs_markdown::title_for_import(&title, has_markdown)
+        };
         Ok(self.read.notes.push_mut(Note { title, ..note }))
+    }
+
+    /// Converts a page in `folder` to Markdown, using any of its style sheets that are in the archive.
+    fn convert_page(&mut self, html: &str, folder: &str) -> Result<String, FileError> {
+        let mut load = |url: &str| {
+            let path = resolve_path(folder, &local_path(url)?);
+            let css = read_entry(&mut self.archives, &path, STYLE_SHEET_BYTES_MAX).ok()??;
+            self.shown.insert(path, None);
+            Some(decode_text(&css))
+        };
+        Ok(from_html::convert_with_styles(html, &mut self.read, &mut load)?.markdown)
     }
 
     /// Stores a document's images and attachments. Only data URLs and absolute URLs are rewritten.
@@ -240,7 +319,11 @@ impl<'f> Reader<'f> {
             // An SVG image is attached, but not displayed.
             let is_shown = name.as_deref().and_then(DocumentImage::media_type_for_name).is_some();
             let is_svg = source[link.range.start..].starts_with('!') && url.contains(".svg");
-            self.read.losses.add_if(LossKind::Pictures, (*is_image || is_svg) && !is_remote && !is_shown);
+            let is_lost = (*is_image || is_svg) && !is_remote && !is_shown;
+            self.read.losses.add_if(LossKind::Pictures, is_lost);
+            if let Some(document) = self.read.current.as_ref().filter(|_| is_lost) {
+                self.read.places.add(LossKind::Pictures, document.chars());
+            }
             self.read.losses.add_if(LossKind::Files, !is_image && key.is_some() && name.is_none());
             if name.zip(key).is_some_and(|(name, key)| note.pictures.insert(name, key).is_none()) {
                 self.count_bytes(bytes.map_or(0, Vec::len))?;
@@ -266,7 +349,8 @@ impl<'f> Reader<'f> {
         // HedgeDoc refers to its `uploads` directory by absolute URL.
         let upload =
             link.url.rfind("/uploads/").filter(|_| link.is_image).map(|at| link.url[at..].to_owned());
-        let is_file = |path: &String| path.contains('.') && !DOCUMENTS.contains(&&*split_extension(path).1);
+        let is_database = |path: &str| self.is_from_notion && notion::is_database(path);
+        let is_file = |path: &String| path.contains('.') && !is_document(path) && !is_database(path);
         let Some(path) = local_path(&link.url).or(upload).filter(is_file) else { return Ok(None) };
         // Like Obsidian, ignore case and fall back to the nearest file whose path ends like this.
         let end = normalize(&format!("/{}", path.trim_start_matches('/')));
@@ -277,21 +361,27 @@ impl<'f> Reader<'f> {
         let found = self.paths.get(&resolve_path(folder, &path)).or_else(|| elsewhere.max_by_key(nearness));
         let Some(file) = found.cloned() else { return Ok(None) };
         if !self.shown.contains_key(&file) {
-            let bytes = self.read_entry(&file, PICTURE_BYTES_MAX)?.filter(|it| check_file(&file, it).is_ok());
+            let bytes = read_entry(&mut self.archives, &file, PICTURE_BYTES_MAX)?
+                .filter(|it| check_file(&file, it).is_ok());
             self.read.losses.add_if(LossKind::Files, bytes.is_none() && !link.is_image);
             self.shown.insert(file.clone(), bytes.map(|bytes| self.read.store(bytes)));
         }
         Ok(self.shown.get(&file).cloned().flatten())
     }
 
-    fn read_entry(&mut self, path: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, FileError> {
-        self.archive.as_mut().map_or(Ok(None), |archive| archive.bytes(path, bytes_max))
-    }
-
     fn count_bytes(&mut self, bytes: usize) -> Result<(), FileError> {
         self.bytes += bytes;
         if self.bytes > CONTENT_BYTES_MAX { Err(content_too_large()) } else { Ok(()) }
     }
+}
+
+/// Returns a file from the first archive that has it, unless it is larger than `bytes_max`.
+fn read_entry(
+    archives: &mut [Package<'_>],
+    path: &str,
+    bytes_max: usize,
+) -> Result<Option<Vec<u8>>, FileError> {
+    archives.iter_mut().find_map(|archive| archive.bytes(path, bytes_max).transpose()).transpose()
 }
 
 /// Splits a file name into its stem and lowercased extension.

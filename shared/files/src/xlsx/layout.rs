@@ -14,6 +14,7 @@ use shared::limits::{
 };
 
 use super::address::parse_ranges;
+use super::unrecognized::{self, ElementCheck};
 use super::{DIGIT_PIXELS, POINT_PIXELS, settings};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
@@ -69,7 +70,10 @@ pub(super) fn read(
     let mut layout = WorksheetLayout::default();
     let names = [&settings::ELEMENTS[..], &["conditionalFormatting", "dataValidation"]].concat();
     let mut trees = TreeBuilder::new(&names);
+    let mut check = ElementCheck::default();
+    unrecognized::report_parts(package, part, losses)?;
     package.visit_events(part, |event| {
+        losses.add_if(LossKind::Unrecognized, check.is_unrecognized(&event));
         if let Event::Start(element) = &event {
             layout.read_element(element, losses)?;
         }

@@ -12,6 +12,7 @@
 //! - `charts`, `chart_export`: charts. `chart_data`: their series' cells. `external`: links to other files.
 //! - `drawings` (images, text boxes), `tables`, `filters`, `settings` (sheet settings, links),
 //!   `rules` (conditional formats) and `validations` (drop-downs): import and export.
+//! - `unrecognized`: reports everything else.
 
 mod address;
 mod chart_data;
@@ -33,6 +34,7 @@ mod styles;
 mod table_styles;
 mod tables;
 mod theme;
+mod unrecognized;
 mod validations;
 pub(crate) mod write;
 

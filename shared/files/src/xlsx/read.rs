@@ -50,7 +50,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Ok(())
     })?;
     losses.add(LossKind::RichTexts, rich_texts);
-    let (main, theme) = (WorkbookPart::read(&mut package)?, Theme::read(&mut package)?);
+    let (main, theme) = (WorkbookPart::read(&mut package, &mut losses)?, Theme::read(&mut package)?);
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(to_file_error)?;
     let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let mut across = BTreeSet::new();
@@ -194,6 +194,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             _ => true,
         });
         losses.add(LossKind::ConditionalFormats, before - sheet.rules.len());
+        validations::convert_sources(&mut sheet.lists, (&scope, place), &mut losses);
         for cell in &mut sheet.cells {
             let Some(stored) = cell.formula.take() else { continue };
             match typed(&stored, cell.at) {
@@ -285,9 +286,10 @@ struct WorkbookPart {
 }
 
 impl WorkbookPart {
-    fn read(package: &mut Package<'_>) -> Result<WorkbookPart, FileError> {
+    fn read(package: &mut Package<'_>, losses: &mut Losses) -> Result<WorkbookPart, FileError> {
         let path = package.relationships("")?.into_iter().find(|relation| relation.kind == "officeDocument");
         let path = path.ok_or(FileError::Unknown)?.target;
+        super::unrecognized::report_parts(package, &path, losses)?;
         let (relations, mut main) = (package.relationships(&path)?, WorkbookPart::default());
         package.visit_trees(&path, &["sheet", "externalReference", "definedName", "calcPr"], |it| {
             let part = relations.iter().find(|relation| it.has("id", &relation.id));

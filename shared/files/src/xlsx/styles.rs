@@ -52,12 +52,45 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
         style.number_format = match format.format_id {
             Some(DATE) => Some(locale.date_format()),
             Some(DATE_AND_TIME) => Some(format!("{} hh:mm", locale.date_format())),
+            Some(id) if format.format_code == "General" => regional_format(id, locale),
             _ => Some(format.format_code.clone()).filter(|code| {
                 !code.is_empty() && !code.eq_ignore_ascii_case("General") && code.len() <= FORMAT_BYTES_MAX
             }),
         };
     }
     style
+}
+
+/// Returns a built-in format that has no code in the file because it depends on the author's region:
+/// currencies, and East Asian and Thai dates, times and numbers (ECMA-376 part 1, 18.8.30).
+fn regional_format(id: u32, locale: &Locale) -> Option<String> {
+    let code = match id {
+        // East Asian dates start with the year.
+        27..=31 | 36 | 50..=58 => "yyyy-mm-dd",
+        71 | 72 | 81 => return Some(locale.date_format()),
+        77 => return Some(format!("{} hh:mm", locale.date_format())),
+        32..=35 | 76 => "h:mm:ss",
+        5 | 63 => "$#,##0_);($#,##0)",
+        6 | 64 => "$#,##0_);[Red]($#,##0)",
+        7 | 65 => "$#,##0.00_);($#,##0.00)",
+        8 | 66 => "$#,##0.00_);[Red]($#,##0.00)",
+        59 => "0",
+        60 => "0.00",
+        61 => "#,##0",
+        62 => "#,##0.00",
+        67 => "0%",
+        68 => "0.00%",
+        69 => "# ?/?",
+        70 => "# ??/??",
+        73 => "d-mmm",
+        74 => "mmm-yy",
+        75 => "h:mm",
+        78 => "mm:ss",
+        79 => "[h]:mm:ss",
+        80 => "mm:ss.0",
+        _ => return None,
+    };
+    Some(code.to_owned())
 }
 
 /// Converts a font name and point size. The xlsx defaults map to our defaults.

@@ -40,6 +40,13 @@ fn assert_imports(body: &str, definitions: &str, markdown: &str) {
     assert_eq!((read.notes[0].text.trim_end(), codes(&read.losses)), (markdown, json!({})));
 }
 
+#[test]
+fn unknown_element_is_reported_once_and_its_text_is_kept() {
+    let read = import("<p>«Pay »<dir val='rtl'>«12»</dir><dir val='rtl'>«3»</dir></p>", "");
+    assert_eq!(read.notes[0].text, "Pay 123\n");
+    assert_eq!(codes(&read.losses), json!({ "unrecognized": 1 }));
+}
+
 fn p(properties: &str, text: &str) -> String {
     format!("<p><pPr>{properties}</pPr>«{text}»</p>")
 }
@@ -318,7 +325,8 @@ fn concealed_text_and_renumbered_notes_are_reported() {
 #[test]
 fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
     let (a, cell) = ("<p>«Cost»</p>", |fill| format!("<tcPr><shd fill='{fill}'/></tcPr><p>«b»</p>"));
-    let described = |text| table(&[[a, a]]).replace("<tbl>", &format!("<tbl><tblCaption val='{text}'/>"));
+    let described =
+        |text| table(&[[a, a]]).replace("<tbl>", &format!("<tbl><tblPr><tblCaption val='{text}'/></tblPr>"));
     let (red, green) = (&cell("FFC7CE"), &cell("C6EFCE"));
     for (body, code) in [
         (described("Prices in May"), "descriptions"),
@@ -328,7 +336,11 @@ fn content_without_a_markdown_equivalent_is_reported_where_it_was() {
         (table(&[[red, red], [green, green], [a, a]]), ""),
         (a.to_owned() + &table(&[[a, a], [&(p(HEADING, "b") + a), a]]), "layout_tables"),
         (table(&[[a, a], [&p(HEADING, "Cost"), a]]), "cell_blocks"),
-        (table(&[[&p(HEADING, "Cost"), a]]).replace("<tbl>", "<tbl><insideV val='single'/>"), "cell_blocks"),
+        (
+            table(&[[&p(HEADING, "Cost"), a]])
+                .replace("<tbl>", "<tbl><tblPr><insideV val='single'/></tblPr>"),
+            "cell_blocks",
+        ),
         (format!("<sdt><sdtPr><showingPlcHdr/></sdtPr>{a}</sdt>"), "placeholders"),
         (format!("<p>«Cost»{}</p>", field("", "DATE", "")), "fields"),
         ("<p>«Cost»<fldSimple instr='SEQ Table'/></p>".into(), "numbering"),

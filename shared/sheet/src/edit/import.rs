@@ -15,6 +15,7 @@ use yrs::{Any, Map};
 use super::cells::shared_key;
 use super::{Axis, EditError};
 use crate::action::DimensionRange;
+use crate::data::list_source::SourceError;
 use crate::data::names::is_valid_name;
 use crate::data::notes;
 use crate::data::validation::ValidationSource;
@@ -272,9 +273,12 @@ impl SheetDocument {
             // The leading comma stops the first item from parsing as a formula.
             ValidationSource::Items(items) => format!(",{}", items.join(",")),
             ValidationSource::Cells(cells) => {
-                self.workbook
-                    .resolve_location(cells.trim_start_matches('='), sheet)
-                    .ok_or(EditError::Name)?;
+                let source = self
+                    .workbook
+                    .list_source(cells, (sheet, list.range.top_left()), &|_, _| Some(Vec::new()));
+                if source.err() == Some(SourceError::Unsupported) {
+                    return Err(EditError::Name);
+                }
                 cells.clone()
             }
         };

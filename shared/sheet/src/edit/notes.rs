@@ -7,6 +7,7 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::{CellRange, EditError, Position};
 use crate::conflict::StepKind;
+use crate::data::list_source;
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
 use crate::{NOTES, SheetDocument, SheetEdit, VALIDATIONS, formula};
@@ -65,8 +66,9 @@ impl SheetDocument {
     /// # Errors
     ///
     /// Fails with [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is
-    /// too long or there are too many lists, or [`EditError::Beyond`] if the range extends beyond the sheet.
-    /// Also fails if the sheet does not exist or the document is corrupt.
+    /// too long or there are too many lists, or [`EditError::Beyond`] if the range extends beyond the sheet
+    /// or `INDIRECT` has a relative reference to another row and column. Also fails if the sheet does not
+    /// exist or the document is corrupt.
     pub fn set_validation(
         &mut self,
         sheet: &str,
@@ -78,7 +80,11 @@ impl SheetDocument {
         let cells = formula::reference_to(here, range, true, false).ok_or(EditError::Beyond)?;
         let source = match source.trim().strip_prefix('=') {
             Some(_) => {
-                let stored = formula::to_stored(source.trim(), &self.workbook, sheet)?;
+                let mut typed = source.trim().to_owned();
+                if list_source::is_dependent(&typed) {
+                    typed = list_source::widen_references(&typed, range).ok_or(EditError::Beyond)?;
+                }
+                let stored = formula::to_stored(&typed, &self.workbook, sheet)?;
                 let stored = formula::stored::qualify_with_sheet(&stored, sheet);
                 ValidationSource::Cells(self.workbook.with_table_tags(&stored, None).unwrap_or(stored))
             }

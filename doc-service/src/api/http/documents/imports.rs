@@ -3,27 +3,20 @@
 use axum::Json;
 use axum::extract::Request;
 use axum::http::StatusCode;
-use rustidocs_document::DocumentKind;
-use rustidocs_document::update::entries;
 use rustidocs_files::losses::LossPlaces;
 use rustidocs_files::text::{self, CsvDialect, Preview};
-use rustidocs_files::{ImportOptions, ImportedSpreadsheet, Losses, process, prose};
-use rustidocs_runtime::rng::random_u64;
+use rustidocs_files::{ImportOptions, Losses, process, prose};
 use rustidocs_runtime::task;
 use rustidocs_sheet::Locale;
-use rustidocs_sheet::document::genesis::genesis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
 use super::text_files::{self, import_weight_max};
 use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
 use crate::api::http::{Caller, HttpError, HttpResult};
-use crate::replica::calls::Problem;
 use crate::replica::calls::call::locale;
-use crate::room::save::initial_content::InitialContent;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 
 /// A document imported from a file.
@@ -61,7 +54,7 @@ enum NotImported {
 pub struct ImportQuery {
     /// The file name, such as `plan.docx`. If the name is omitted or has a spreadsheet extension, the file is
     /// imported as a spreadsheet. Otherwise it is imported as a text document. A zip file produces one text
-    /// document per note.
+    /// document per note, and one spreadsheet per Notion database.
     name: Option<String>,
     /// Do not create a text document if content would be lost.
     #[serde(default)]
@@ -136,7 +129,7 @@ pub async fn import(
             return Ok((StatusCode::OK, Json(json!(NotImported::Losing { not_kept, not_kept_near }))));
         }
         let wanted = NewDocument { id: import.id, title: import.title, workspace, ..NewDocument::default() };
-        let mut made = text_files::create(&service, &claims, wanted, read).await?.into_iter();
+        let mut made = text_files::create(&service, &claims, wanted, read, import.locale).await?.into_iter();
         let meta = made.next().ok_or_else(|| HttpError::bad_request("the file contains no text"))?;
         let made =
             ImportedDocument { meta, not_kept, not_kept_near: Some(not_kept_near), others: made.collect() };
@@ -155,14 +148,7 @@ pub async fn import(
     let weight_max = import_weight_max(&service, &claims);
     let read = move || {
         let _turn = turn;
-        let ImportedSpreadsheet { updates, losses } =
-            process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)?;
-        let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
-            .map_err(Problem::corrupt)?;
-        Ok::<_, HttpError>((
-            InitialContent::from_state(DocumentKind::Sheet, state.into(), weight_max)?,
-            losses,
-        ))
+        text_files::encode_spreadsheet(&file, &options, weight_max)
     };
     let (sheet, losses) = task::spawn_blocking(read).await.map_err(HttpError::bad_request)??;
     let new = NewDocument {

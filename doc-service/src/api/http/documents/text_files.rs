@@ -8,15 +8,18 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::Request;
 use bytes::Bytes;
+use rustidocs_document::update::entries;
 use rustidocs_document::{DocumentKind, TextDocument};
 use rustidocs_editor::comments::{CommentAnchor, Locator, Thread, ThreadState};
 use rustidocs_files::losses::LossKind;
 use rustidocs_files::prose::{ImportedThread, Note, Notes, pad_for_paste};
-use rustidocs_files::{Losses, process};
+use rustidocs_files::text::CsvDialect;
+use rustidocs_files::{ImportOptions, ImportedSpreadsheet, Losses, process};
 use rustidocs_markdown::{Embed, PICTURES_MAX, attachment_name, file_name, links};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::{random_id, random_u64};
 use rustidocs_runtime::task;
+use rustidocs_sheet::document::genesis::genesis;
 use serde::{Deserialize, Serialize};
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
@@ -150,13 +153,14 @@ pub(crate) async fn read(
     Ok(notes)
 }
 
-/// Creates one text document per note. If any note fails to import, no documents are created. The id and
-/// title in `wanted` are only used if there is exactly one note.
+/// Creates one document per note. If any note fails to import, no documents are created. The id and title in
+/// `wanted` are only used if there is exactly one note. `locale` applies to spreadsheets.
 pub(crate) async fn create(
     service: &Arc<Service>,
     claims: &Claims,
     wanted: NewDocument,
     mut read: Notes,
+    locale: String,
 ) -> HttpResult<Vec<Meta>> {
     if read.notes.len() > 1 && (wanted.id.is_some() || wanted.title.is_some()) {
         return Err(HttpError::bad_request(
@@ -164,9 +168,10 @@ pub(crate) async fn create(
         ));
     }
     let mut metas = Vec::<Meta>::new();
-    for Note { title, folder, line_endings, .. } in &read.notes {
+    for Note { title, folder, line_endings, is_spreadsheet, .. } in &read.notes {
+        let kind = if *is_spreadsheet { DocumentKind::Sheet } else { DocumentKind::Text };
         let new = NewDocument {
-            kind: DocumentKind::Text.as_str().to_owned(),
+            kind: kind.as_str().to_owned(),
             id: wanted.id.clone(),
             title: Some(wanted.title.as_ref().unwrap_or(title).clone()),
             workspace: wanted.workspace.clone(),
@@ -177,19 +182,27 @@ pub(crate) async fn create(
         // Links prefer documents with the same creation time.
         metas.push(Meta { created: metas.first().unwrap_or(&meta).created, ..meta });
     }
-    // A text is stored twice, as the state and as the readable snapshot.
-    let texts = read.notes.iter().map(|note| 2 * note.text.len() + image_bytes(note, &read));
-    let bytes = texts.sum();
+    let contents =
+        read.notes.iter_mut().map(|it| (take(&mut it.text), take(&mut it.threads), it.is_spreadsheet));
+    let contents: Vec<_> = contents.collect();
+    let weight_max = import_weight_max(service, claims);
+    let dialect = CsvDialect { encoding: "UTF-8".to_owned(), separator: ',', decimal: '.' };
+    let options = ImportOptions { locale, text: Some(dialect) };
+    let encode = move |(text, threads, is_spreadsheet): (String, _, bool)| match is_spreadsheet {
+        // A UTF-8 file has no losses.
+        true => Ok((encode_spreadsheet(text.as_bytes(), &options, weight_max)?.0, Threads::default())),
+        false => encode_text(&text, threads, weight_max),
+    };
+    let wholes: Vec<_> =
+        run_with_permit(service, claims, move || contents.into_iter().map(encode).collect()).await?;
+
+    let images: usize = read.notes.iter().map(|note| image_bytes(note, &read)).sum();
+    let bytes = images + wholes.iter().map(|(whole, _)| whole.stored_bytes()).sum::<usize>();
     let charged_to = claims.member().unwrap_or_default().to_owned();
     let space = match metas.first() {
         Some(meta) => service.reserve_storage(&Meta { charged_to, ..meta.clone() }, bytes).await?,
         None => None,
     };
-    let texts: Vec<_> = read.notes.iter_mut().map(|it| (take(&mut it.text), take(&mut it.threads))).collect();
-    let weight_max = import_weight_max(service, claims);
-    let encode =
-        move || texts.into_iter().map(|(text, threads)| encode_text(&text, threads, weight_max)).collect();
-    let wholes: Vec<_> = run_with_permit(service, claims, encode).await?;
     service.set_initial_access(claims, &mut metas, PathUse::Imported).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
     // Finish creating the documents even if the client disconnects.
@@ -236,6 +249,20 @@ async fn store_images(service: &Service, meta: &Meta, note: &Note, read: &Notes)
         history.add_image(meta, name, Bytes::copy_from_slice(bytes)).await?;
     }
     Ok(())
+}
+
+/// Builds a spreadsheet from a file, and returns it with the features that were lost. Blocks while a separate
+/// process reads the file.
+pub(super) fn encode_spreadsheet(
+    file: &[u8],
+    options: &ImportOptions,
+    weight_max: usize,
+) -> HttpResult<(InitialContent, Losses)> {
+    let ImportedSpreadsheet { updates, losses } =
+        process::read(file, options, random_u64() % FIRST_RESERVED_CLIENT)?;
+    let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
+        .map_err(Problem::corrupt)?;
+    Ok((InitialContent::from_state(DocumentKind::Sheet, state.into(), weight_max)?, losses))
 }
 
 /// Builds a document, and anchors its threads in it.

@@ -4,10 +4,12 @@
 //!
 //! - `read`: imports paragraphs, lists and tables. `inline`: their content. `review`: comments and changes.
 //! - `styles`, `numbering`, `math`, `symbols`: what the file's styles, lists, equations and fonts mean.
+//! - `block_start`: the bookmarks that preserve the kinds of callouts and the languages of code.
 //! - `crop`: cuts images to the part that the file shows.
 //! - `unsupported`: reports what Markdown cannot express.
 //! - `write`: exports a document, using the styles in `styles.xml`. `tracking`: its comments and changes.
 
+mod block_start;
 mod crop;
 mod inline;
 mod math;

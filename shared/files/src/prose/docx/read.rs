@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rustidocs_markdown::PAGE_BREAK;
 
+use super::block_start;
 use super::crop::Cropper;
 use super::inline::Field;
 use super::numbering::{Counters, ListItem};
@@ -29,6 +30,7 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
     let main = package.relationships("")?.into_iter().find(|it| it.kind == "officeDocument");
     let main = main.ok_or(FileError::Unknown)?.target;
     let related = package.relationships(&main)?;
+    super::unsupported::report_parts(&related, imported);
     let part = |kind: &str| related.iter().find(|it| it.kind == kind).map_or("", |it| &it.target);
     for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
         package.visit_trees(&header.target, &["p"], |it| {
@@ -102,6 +104,8 @@ struct Blocks {
     lists: Vec<ListItem>,
     /// Content that joins the next paragraph, because the break between them is an omitted change.
     joined: String,
+    /// The kind of callout or the language of the next group.
+    detail: String,
 }
 
 impl Reader<'_> {
@@ -299,6 +303,12 @@ impl Blocks {
             None => indent > 0 && open.indent <= indent + INDENT_TOLERANCE,
         };
         let depth = self.lists.iter().take_while(encloses).count();
+        let prefix = if role == ParagraphRole::Code { block_start::CODE } else { block_start::QUOTE };
+        let detail = block_start::read(source, prefix);
+        if detail.is_some() && self.group == Some(role) {
+            self.close(None, depth);
+        }
+        self.detail = escape_markup(&detail.unwrap_or_default());
         match (role, item) {
             (ParagraphRole::Heading(level), _) => {
                 let bookmarks =
@@ -340,8 +350,10 @@ impl Blocks {
         if !goes_on {
             self.html.push_str(if is_quote(self.group) { "</blockquote>" } else { "" });
             self.html.push_str(&match group {
-                Some(ParagraphRole::Code) => "<pre>\n".to_owned(),
-                Some(ParagraphRole::Quote) => "<blockquote>".to_owned(),
+                Some(ParagraphRole::Code) => format!("<pre data-language=\"{}\">\n", self.detail),
+                Some(ParagraphRole::Quote) => {
+                    format!("<blockquote class=\"markdown-alert-{}\">", self.detail)
+                }
                 Some(ParagraphRole::Contents) => format!("<p>{}</p>", raw_markdown("[TOC]")),
                 _ => String::new(),
             });

@@ -55,6 +55,7 @@ pub(in crate::prose) fn write(
         open_lists: BTreeMap::new(),
         marked: BTreeSet::new(),
         drawings: 0,
+        block_starts: 0,
         is_in_note: false,
     };
     writer.blocks(&flow.blocks, WIDTH)?;
@@ -121,6 +122,7 @@ struct Writer<'t> {
     /// Footnotes that have already been referenced. Word allows only one reference per footnote.
     marked: BTreeSet<usize>,
     drawings: usize,
+    block_starts: usize,
     is_in_note: bool,
 }
 
@@ -169,7 +171,10 @@ impl Writer<'_> {
     }
 
     /// Begins a paragraph.
-    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, background, runs }: &Paragraph) {
+    fn begin_paragraph(
+        &mut self,
+        Paragraph { style, lists, quotes, marker, background, runs, .. }: &Paragraph,
+    ) {
         let style = match style {
             ParagraphStyle::Heading { level, .. } => &format!("Heading{level}"),
             ParagraphStyle::Contents { level, .. } => &format!("TOC{level}"),
@@ -225,6 +230,7 @@ impl Writer<'_> {
             ),
             _ => Default::default(),
         };
+        self.xml += &super::block_start::write(paragraph, &mut self.block_starts);
         self.write_xml(&start);
         self.runs(
             &paragraph.runs,

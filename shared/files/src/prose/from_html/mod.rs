@@ -2,13 +2,25 @@
 //!
 //! Word processors and browsers emit presentational HTML, such as bold text set through styles, tables
 //! without headers, and nested lists outside their parent items. The HTML is therefore first normalized to a
-//! few simple tags. `style` reads the styles and `writer` emits the tags.
+//! few simple tags. Every element and CSS property that is not listed as known is reported.
+//!
+//! # Layout
+//!
+//! - `css`: resolves style sheets. `style`: the formatting that an element's properties stand for.
+//! - `lists`, `blocks`: lists and tasks; code blocks and callouts.
+//! - `products`: the markup of Google Docs, Notion, Confluence and Outline.
+//! - `writer`: emits the normalized tags.
 
+mod blocks;
+mod css;
+mod lists;
+mod products;
 mod style;
 mod writer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use css::StyleSheet;
 use htmd::element_handler::{HandlerResult, Handlers};
 use htmd::node::Node;
 use htmd::options::{BulletListMarker, LinkStyle, Options};
@@ -22,7 +34,7 @@ use super::marks::is_mark;
 use super::tokens::heading_id;
 use super::{Notes, SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
-use crate::losses::LossKind;
+use crate::losses::{LossKind, is_listed};
 use crate::package::corrupt_file_error;
 
 /// Maximum element nesting depth.
@@ -34,6 +46,14 @@ const SPAN_MAX: usize = 64;
 /// Elements whose only effect in Markdown is to start a new paragraph.
 const BLOCKS: &str = "p div section article main header footer aside nav address center figure figcaption \
                       details summary dl dt dd caption fieldset form tr td th li pre h1 h2 h3 h4 h5 h6";
+
+/// Elements that only contribute their content, apart from the formatting in [`InlineFormat`].
+const CONTAINERS: &str = "html body span a b strong i em cite var dfn s del strike u ins mark sup sub code \
+                          tt kbd samp font small big abbr acronym time data label legend hgroup nobr bdi \
+                          picture thead tbody tfoot o:p";
+
+/// Elements that a browser does not display.
+const INVISIBLE: &str = "head title meta link base script style noscript template source colgroup col xml";
 
 const HEADINGS: [&str; 6] = ["h1", "h2", "h3", "h4", "h5", "h6"];
 
@@ -60,6 +80,15 @@ pub(super) struct ConvertedMarkdown {
 
 /// Converts an HTML page or fragment, and records its losses in `report`.
 pub(super) fn convert(html: &str, report: &mut Notes) -> Result<ConvertedMarkdown, FileError> {
+    convert_with_styles(html, report, &mut |_| None)
+}
+
+/// Like [`convert`]. `load` returns the linked style sheet with a given URL, if it is available.
+pub(super) fn convert_with_styles(
+    html: &str,
+    report: &mut Notes,
+    load: &mut dyn FnMut(&str) -> Option<String>,
+) -> Result<ConvertedMarkdown, FileError> {
     let options = Options {
         bullet_list_marker: BulletListMarker::Dash,
         link_style: LinkStyle::InlinedPreferAutolinks,
@@ -82,11 +111,30 @@ pub(super) fn convert(html: &str, report: &mut Notes) -> Result<ConvertedMarkdow
         let rest = text.trim_start_matches(|it: char| it.is_ascii_digit() || "\n# ".contains(it));
         Some(text.replacen('\\', "", usize::from(rest.starts_with("\\."))).into())
     };
-    let converter =
-        builder.add_handler(HEADINGS.to_vec(), heading).add_handler(vec![SOURCE_TAG], source).build();
+    let builder =
+        builder.add_handler(HEADINGS.to_vec(), heading).add_handler(vec!["blockquote"], blocks::quote);
+    let converter = builder.add_handler(vec![SOURCE_TAG], source).build();
     let tree = converter.html_to_tree(html).map_err(corrupt_file_error)?;
-    let (anchors, (out, place)) = (heading_anchors(&tree.root()), Default::default());
-    let mut walk = Normalizer { out, report, anchors, place, lists: 0, depth: 0, is_source: false };
+
+    let css = css::source(&tree.root(), &mut |url| {
+        let sheet = load(url);
+        report.losses.add_if(LossKind::TextLooks, sheet.is_none());
+        sheet
+    });
+    let styles = &StyleSheet::parse(&css, &tree.root());
+    report.losses.add(LossKind::Unrecognized, styles.skipped);
+    let mut walk = Normalizer {
+        out: HtmlWriter::default(),
+        report,
+        styles,
+        anchors: heading_anchors(&tree.root()),
+        checklists: lists::checklists(&tree.root(), styles),
+        unrecognized: BTreeSet::new(),
+        place: String::new(),
+        lists: 0,
+        depth: 0,
+        is_source: false,
+    };
     walk.children(&tree.root(), &InlineFormat::default())?;
     let is_plain = walk.is_source || !walk.out.has_formats;
     let mut markdown = converter.convert(walk.out.finish().as_str()).map_err(corrupt_file_error)?;
@@ -123,7 +171,12 @@ fn source(_: &dyn Handlers, element: &Element) -> Option<HandlerResult> {
 struct Normalizer<'l> {
     out: HtmlWriter,
     report: &'l mut Notes,
+    styles: &'l StyleSheet<'l>,
     anchors: BTreeMap<String, String>,
+    /// The names of the Google Docs lists that are checklists.
+    checklists: BTreeSet<String>,
+    /// The unknown elements and properties that have been reported.
+    unrecognized: BTreeSet<String>,
     /// The latest paragraph with words, which tells the user where something was lost.
     place: String,
     /// The number of open lists in the current cell.
@@ -138,8 +191,33 @@ impl Normalizer<'_> {
         self.report.record_loss(kind, &self.place);
     }
 
+    /// Reports the first use of an unknown element or property.
+    fn lose_unrecognized(&mut self, name: &str) {
+        if self.unrecognized.insert(name.to_owned()) {
+            self.lose(LossKind::Unrecognized);
+        }
+    }
+
     fn children(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
-        self.descend(|walk| children(node).try_for_each(|child| walk.node(&child, look)))
+        self.descend(|walk| walk.siblings(&children(node).collect::<Vec<_>>(), look))
+    }
+
+    /// Converts adjacent nodes. Some lists and code blocks consist of several elements.
+    fn siblings(&mut self, mut nodes: &[Node<'_>], look: &InlineFormat) -> Result<(), FileError> {
+        let is_list_part = |node: &Node<'_>| products::list_part(node).is_some();
+        while let [first, rest @ ..] = nodes {
+            if is_list_part(first) {
+                let parts = take_elements(&mut nodes, is_list_part);
+                self.lists(&parts, look)?;
+            } else if self.is_code_line(first) {
+                let lines = take_elements(&mut nodes, |it| self.is_code_line(it));
+                self.code_lines(&lines, look)?;
+            } else {
+                self.node(first, look)?;
+                nodes = rest;
+            }
+        }
+        Ok(())
     }
 
     fn descend(&mut self, work: impl FnOnce(&mut Self) -> Result<(), FileError>) -> Result<(), FileError> {
@@ -154,17 +232,34 @@ impl Normalizer<'_> {
 
     fn node(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         let Some(tag) = node.tag_name() else {
-            node.text().inspect(|text| self.out.write_text(text, look));
+            if let Some(text) = node.text() {
+                self.out.write_text(&text.replace(products::CODE_DELIMITERS, ""), look);
+            }
             return Ok(());
         };
-        let (style, is_block) = (ElementStyle::from_node(node), BLOCKS.split(' ').any(|block| block == tag));
+        if is_listed(INVISIBLE, tag) {
+            return Ok(());
+        }
+        if products::is_icon(node) {
+            self.out.write_text(" ", look);
+            return Ok(());
+        }
+        if let Some(is_checked) = products::checkbox_state(node) {
+            self.out.write_task_checkbox(is_checked);
+            return Ok(());
+        }
+        if let Some(label) = products::footnote_label(node) {
+            self.out.write_raw_markdown(&label, &InlineFormat::default());
+            return Ok(());
+        }
+        let style = ElementStyle::new(node, &self.styles.properties(node));
         let look = &mut look.for_element(node, &style);
         if let Some(text) = (tag == "p" || is_heading(node)).then(|| text_content(node))
             && text.contains(char::is_alphabetic)
         {
             self.place = text;
         }
-        match attribute(node, "href").filter(|url| tag == "a" && !url.is_empty()) {
+        match attribute(node, "href").filter(|url| tag == "a" && !url.is_empty()).map(products::direct_url) {
             Some(url) if let Some(id) = url.strip_prefix('#').and_then(|it| self.anchors.get(it)) => {
                 look.link = Some(format!("#{id}"))
             }
@@ -177,30 +272,73 @@ impl Normalizer<'_> {
             url => look.link = url.or(look.link.take()),
         }
         if style.is_hidden {
-            // Wikipedia hides its formulas and shows them as images.
-            node.find(|it| it.tag_name() == Some("math")).inspect(|math| self.math(math, look));
+            self.hidden(node, look);
             return Ok(());
         }
-        if style.has_other_looks {
-            self.lose(LossKind::TextLooks);
-        }
+        self.report_style(node, &style);
         self.is_source |= tag == "div" && style.is_source && self.out.is_empty();
+
+        let is_block = style.is_block || is_listed(BLOCKS, tag);
         if is_block {
             self.out.write_separator();
         }
+        self.element(node, if style.is_title { "h1" } else { tag }, look)?;
+        if is_block {
+            self.out.write_separator();
+        } else if style.is_box && node.next_sibling().is_some_and(|it| it.tag_name().is_some()) {
+            // Adjacent boxes, such as tags, are separate words.
+            self.out.write_text(" ", look);
+        }
+        Ok(())
+    }
+
+    fn hidden(&mut self, node: &Node<'_>, look: &InlineFormat) {
+        // Wikipedia hides its formulas and shows them as images. KaTeX has a second copy of each formula.
+        if let Some(math) = node.find(|it| it.tag_name() == Some("math")) {
+            self.math(&math, look);
+        } else if text_content(node).contains(char::is_alphanumeric) && !has_class(node, "katex-html") {
+            self.lose(LossKind::HiddenText);
+        }
+    }
+
+    fn report_style(&mut self, node: &Node<'_>, style: &ElementStyle) {
+        for kind in &style.losses {
+            self.lose(*kind);
+        }
+        for name in &style.unrecognized {
+            self.lose_unrecognized(name);
+        }
+        // The content before a list item is its marker.
+        let content = self.styles.generated_content(node).filter(|_| node.tag_name() != Some("li"));
+        if content.is_some_and(|it| {
+            !matches!(it.trim_matches(['"', '\'', ' ', '\u{200b}']), "" | "none" | "normal")
+        }) {
+            self.lose_unrecognized("content");
+        }
+    }
+
+    /// Converts a visible element.
+    fn element(&mut self, node: &Node<'_>, tag: &str, look: &mut InlineFormat) -> Result<(), FileError> {
         match tag {
             _ if let Some(source) = attribute(node, SOURCE_ATTRIBUTE) => {
                 self.out.write_raw_markdown(&source, look)
             }
-            "head" | "script" | "style" | "noscript" | "template" | "select" | "button" => {}
+            _ if let Some(kind) = products::callout_kind(node).filter(|_| !self.out.is_in_line()) => {
+                self.callout(node, kind, look)?
+            }
+            "input" if attribute_equals(node, "type", "hidden") => {}
+            "button" if text_content(node).trim().is_empty() => {}
+            "input" | "select" | "button" => self.lose(LossKind::Shapes),
             "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => self.lose(LossKind::Objects),
             "svg" => self.lose(LossKind::Pictures),
             "math" => self.math(node, look),
             "br" => self.out.line_break(),
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
             "img" => self.image(node, look),
-            "input" if attribute_equals(node, "type", "checkbox") => {
-                self.out.write_task_checkbox(node.attr("checked").is_some())
+            "q" => {
+                self.out.write_text("“", look);
+                self.children(node, look)?;
+                self.out.write_text("”", look);
             }
             "wbr" => match attribute(node, "data-loss").and_then(|it| serde_json::from_str(&it).ok()) {
                 // Links have a color of their own.
@@ -216,12 +354,12 @@ impl Normalizer<'_> {
                     self.out.block(&html);
                 }
             }
-            _ if is_heading(node) && self.out.is_in_line() => {
+            _ if HEADINGS.contains(&tag) && self.out.is_in_line() => {
                 look.is_bold = true;
                 self.lose(LossKind::CellBlocks);
                 self.children(node, look)?;
             }
-            _ if is_heading(node) => {
+            _ if HEADINGS.contains(&tag) => {
                 self.write_single_line(tag, |walk| walk.children(node, &look.without_bold()))?
             }
             "pre" => self.code(node, look)?,
@@ -230,13 +368,16 @@ impl Normalizer<'_> {
                 self.children(node, look)?;
                 self.out.block("</blockquote>");
             }
-            "ul" | "ol" if self.out.is_in_line() => self.list_in_cell(node, tag, look)?,
-            "ul" | "ol" => self.list(node, tag, look)?,
+            // Etherpad indents paragraphs with this list, which has no bullets.
+            "ul" if has_class(node, "indent") => self.children(node, look)?,
+            "ul" | "ol" => self.lists(std::slice::from_ref(node), look)?,
             "table" => self.table(node, look)?,
-            _ => self.children(node, look)?,
-        }
-        if is_block {
-            self.out.write_separator();
+            _ => {
+                if !is_listed(BLOCKS, tag) && !is_listed(CONTAINERS, tag) {
+                    self.lose_unrecognized(tag);
+                }
+                self.children(node, look)?;
+            }
         }
         Ok(())
     }
@@ -279,76 +420,6 @@ impl Normalizer<'_> {
                 self.out.write_text(&linearize_math(node, DEPTH_MAX), look);
             }
         }
-    }
-
-    fn code(&mut self, node: &Node<'_>, look: &mut InlineFormat) -> Result<(), FileError> {
-        let code = text_content(node);
-        for lost in descendants(node).iter().filter(|it| it.tag_name() == Some("wbr")) {
-            self.node(lost, look)?;
-        }
-        if self.out.is_in_line() || code.replace(is_mark, "").trim().is_empty() {
-            look.is_code = true;
-            for line in code.lines() {
-                self.out.write_text(line, look);
-                self.out.write_separator();
-            }
-        } else {
-            let classes: Vec<_> = descendants(node).iter().filter_map(|it| attribute(it, "class")).collect();
-            let language = classes.iter().flat_map(|it| it.split(' ')).find(|it| it.starts_with("language-"));
-            self.out.write_code(code.trim_end(), &escape_markup(language.unwrap_or_default()));
-        }
-        Ok(())
-    }
-
-    /// Writes a list as lines of text, since a Markdown cell cannot contain blocks.
-    fn list_in_cell(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
-        let (mut numbers, indent) = (list_item_numbers(node).into_iter(), "\u{2003}".repeat(self.lists));
-        self.lists += 1;
-        for child in children(node) {
-            if child.tag_name() == Some("li")
-                && let Some(number) = numbers.next()
-            {
-                let marker = if tag == "ol" { &format!("{number}.") } else { "•" };
-                self.out.write_prefix(&format!("{indent}{marker} "), true);
-            }
-            self.descend(|walk| walk.node(&child, look))?;
-        }
-        self.lists -= 1;
-        Ok(())
-    }
-
-    /// Writes a list. Google Docs and LibreOffice put a nested list after its parent item rather than inside
-    /// it, so each item stays open until the next item begins.
-    fn list(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
-        let numbers = list_item_numbers(node);
-        // Markdown lists must be numbered consecutively. Any other numbering is written as literal text.
-        let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
-        let start =
-            u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|it| is_counted && *it > 0);
-        let (tag, mut labels) = if start.is_some() { (tag, Vec::new()) } else { ("ul", numbers) };
-        labels.reverse();
-        // Markdown would continue the numbers of an adjacent list.
-        if tag == "ol" && (self.out.ends_with("</ol>") || self.out.ends_with("</ol></div>")) {
-            self.out.block(&format!("<p>{}</p>", writer::source("<!-- -->")));
-        }
-        // A nested list needs a blank line before it, unless it starts at 1.
-        let (open, close) = if start > Some(1) { ("<div>", "</div>") } else { ("", "") };
-        self.out.block(&format!("{open}<{tag} start=\"{}\">", start.unwrap_or(1)));
-        let mut has_item = false;
-        for child in children(node) {
-            let is_item = child.tag_name() == Some("li");
-            if is_item || child.tag_name().is_some() && !has_item {
-                self.out.begin_item(std::mem::replace(&mut has_item, true));
-            }
-            labels
-                .pop_if(|_| is_item)
-                .inspect(|number| self.out.write_prefix(&format!("{number}\\. "), false));
-            attribute(&child, "aria-checked")
-                .inspect(|checked| self.out.write_task_checkbox(checked == "true"));
-            self.descend(|walk| walk.node(&child, look))?;
-        }
-        self.out.block(&format!("{}</{tag}>{close}", if has_item { "</li>" } else { "" }));
-        Ok(())
     }
 
     /// Writes a table, using the first row as the header. Merged cells are split, with the content going into
@@ -442,6 +513,23 @@ fn attribute(node: &Node<'_>, name: &str) -> Option<String> {
     node.attr(name).map(|value| value.to_string())
 }
 
+fn classes(node: &Node<'_>) -> Vec<String> {
+    node.attr("class").map_or(Vec::new(), |all| all.split_whitespace().map(str::to_owned).collect())
+}
+
+fn has_class(node: &Node<'_>, class: &str) -> bool {
+    node.attr("class").is_some_and(|all| all.split_whitespace().any(|it| it == class))
+}
+
+/// Removes and returns the leading elements that pass a test. Only whitespace may be between them.
+fn take_elements<'a>(nodes: &mut &[Node<'a>], is_wanted: impl Fn(&Node<'_>) -> bool) -> Vec<Node<'a>> {
+    let is_gap =
+        |node: &Node<'_>| node.tag_name().is_none() && node.text().is_none_or(|it| it.trim().is_empty());
+    let (taken, rest) = nodes.split_at(nodes.iter().take_while(|it| is_gap(it) || is_wanted(it)).count());
+    *nodes = rest;
+    taken.iter().filter(|it| !is_gap(it)).cloned().collect()
+}
+
 fn attribute_equals(node: &Node<'_>, name: &str, wanted: &str) -> bool {
     node.attr(name).is_some_and(|value| value.eq_ignore_ascii_case(wanted))
 }
@@ -450,19 +538,6 @@ fn attribute_equals(node: &Node<'_>, name: &str, wanted: &str) -> bool {
 fn text_content(node: &Node<'_>) -> String {
     let line_break = |it: &Node<'_>| (it.tag_name() == Some("br")).then(|| "\n".to_owned());
     descendants(node).iter().filter_map(|it| it.text().map(|it| it.to_string()).or(line_break(it))).collect()
-}
-
-/// Returns the numbers of a list's items.
-fn list_item_numbers(list: &Node<'_>) -> Vec<i64> {
-    let number = |node: &Node<'_>, name| attribute(node, name)?.trim().parse::<i32>().ok().map(i64::from);
-    let items: Vec<_> = children(list).filter(|it| it.tag_name() == Some("li")).collect();
-    let (first, step) = if list.attr("reversed").is_some() { (items.len() as i64, -1) } else { (1, 1) };
-    let mut last = number(list, "start").unwrap_or(first) - step;
-    let next = |item| {
-        last = number(item, "value").unwrap_or(last + step);
-        last
-    };
-    items.iter().map(next).collect()
 }
 
 /// Converts MathML to linear notation, as a user would type it. Simply concatenating the text would turn the

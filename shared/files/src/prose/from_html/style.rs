@@ -2,7 +2,17 @@
 
 use htmd::node::Node;
 
-use super::{attribute, attribute_equals};
+use super::css::Properties;
+use super::{attribute, attribute_equals, has_class};
+use crate::losses::{LossKind, is_listed};
+
+/// The first words of properties that only affect spacing, page layout or interaction.
+const LAYOUT: &str = "margin padding border outline width height min max line letter word overflow box flex \
+                      grid gap row column columns align justify place float clear table caption empty page \
+                      break orphans widows cursor pointer user touch transition animation will scroll resize \
+                      caret appearance object aspect position top right bottom left inset z fill stroke \
+                      counter list hyphens tab font text white vertical background color contain isolation \
+                      opacity visibility display zoom print mso";
 
 /// The inline formatting that Markdown supports.
 #[derive(Debug, Clone, Default)]
@@ -18,9 +28,11 @@ pub(super) struct InlineFormat {
     pub(super) is_raised: Option<bool>,
     /// True in headings and table headers, which are already bold.
     is_title: bool,
+    /// True in a finished task, whose checkbox replaces the line through it.
+    is_done: bool,
 }
 
-/// An element's parsed inline style. `None` inherits the surrounding format.
+/// An element's parsed style. `None` inherits the surrounding format.
 #[derive(Debug, Default)]
 pub(super) struct ElementStyle {
     is_bold: Option<bool>,
@@ -33,8 +45,18 @@ pub(super) struct ElementStyle {
     is_raised: Option<bool>,
     /// True for monospaced text that does not wrap.
     pub(super) is_source: bool,
-    /// True if the element has formatting that Markdown cannot express.
-    pub(super) has_other_looks: bool,
+    /// True if the style makes the element a block.
+    pub(super) is_block: bool,
+    /// True for a box within a line.
+    pub(super) is_box: bool,
+    /// True for the title of a Google document, which is a paragraph.
+    pub(super) is_title: bool,
+    /// True if the background is removed. Notion uses `mark` elements for colored text.
+    is_transparent: bool,
+    /// The formatting that Markdown cannot express.
+    pub(super) losses: Vec<LossKind>,
+    /// The names of unknown properties.
+    pub(super) unrecognized: Vec<String>,
 }
 
 impl InlineFormat {
@@ -42,19 +64,29 @@ impl InlineFormat {
     /// all content in a `b` element that is styled as non-bold.
     pub(super) fn for_element(&self, node: &Node<'_>, style: &ElementStyle) -> InlineFormat {
         let tag = node.tag_name().unwrap_or_default();
+        let marks_done = self.is_done && tag != "span" || has_class(node, "to-do-children-checked");
         InlineFormat {
             link: self.link.clone(),
             is_bold: style.is_bold.unwrap_or(self.is_bold || matches!(tag, "b" | "strong")) && !self.is_title,
-            is_italic: style.is_italic.unwrap_or(self.is_italic || matches!(tag, "i" | "em" | "cite")),
-            is_struck: self.is_struck || style.is_struck || matches!(tag, "s" | "del" | "strike"),
+            is_italic: style
+                .is_italic
+                .unwrap_or(self.is_italic || matches!(tag, "i" | "em" | "cite" | "var" | "dfn")),
+            is_struck: self.is_struck
+                || style.is_struck && !marks_done
+                || matches!(tag, "s" | "del" | "strike"),
             is_code: self.is_code
                 || matches!(tag, "code" | "tt" | "kbd" | "samp")
                 || style.is_monospace && matches!(tag, "span" | "font"),
-            is_underlined: self.is_underlined || style.is_underlined || tag == "u",
-            is_highlighted: self.is_highlighted || tag == "mark",
+            is_underlined: self.is_underlined || style.is_underlined || matches!(tag, "u" | "ins"),
+            is_highlighted: self.is_highlighted || tag == "mark" && !style.is_transparent,
             is_raised: style.is_raised.or(self.is_raised),
             is_title: self.is_title,
+            is_done: self.is_done,
         }
+    }
+
+    pub(super) fn in_task(&self, is_done: bool) -> InlineFormat {
+        InlineFormat { is_done, ..self.clone() }
     }
 
     pub(super) fn without_bold(&self) -> InlineFormat {
@@ -68,42 +100,80 @@ pub(in crate::prose) fn is_monospace(fonts: &str) -> bool {
     ["mono", "courier", "consol", "menlo"].iter().any(|it| fonts.contains(it))
 }
 
+/// Returns true for a property that sets a color, a size or the alignment.
+pub(super) fn is_look(name: &str) -> bool {
+    matches!(name, "color" | "background-color" | "font-size" | "text-align")
+}
+
+/// Returns true if text could be misread without these properties.
+pub(super) fn has_meaning(properties: &Properties) -> bool {
+    let has = |name: &str, value| properties.get(name).is_some_and(|it| it.contains(value));
+    has("text-decoration", "line-through") || has("vertical-align", "su") || has("display", "none")
+}
+
 impl ElementStyle {
-    pub(super) fn from_node(node: &Node<'_>) -> ElementStyle {
+    pub(super) fn new(node: &Node<'_>, properties: &Properties) -> ElementStyle {
+        let tag = node.tag_name().unwrap_or_default();
         let mut style = ElementStyle {
-            is_hidden: node.attr("hidden").is_some()
-                || attribute_equals(node, "aria-hidden", "true")
+            is_hidden: node.attr("hidden").is_some() || attribute_equals(node, "aria-hidden", "true")
                 // Google Docs renders task checkboxes as images.
                 || attribute_equals(node, "aria-roledescription", "checkbox"),
             is_monospace: attribute(node, "face").is_some_and(|fonts| is_monospace(&fonts)),
-            has_other_looks: matches!(node.tag_name(), Some("font" | "center")),
-            is_raised: node.tag_name().filter(|tag| matches!(*tag, "sup" | "sub")).map(|tag| tag == "sup"),
+            is_raised: matches!(tag, "sup" | "sub").then_some(tag == "sup"),
+            is_title: tag == "p" && has_class(node, "title") && properties.contains_key("page-break-after"),
             ..ElementStyle::default()
         };
-        let declarations = attribute(node, "style").unwrap_or_default().to_lowercase();
-        for (name, value) in declarations.split(';').filter_map(|it| it.split_once(':')) {
-            let value = value.trim().trim_end_matches("!important").trim_end();
-            match name.trim() {
-                "font-weight" if value != "inherit" => {
-                    style.is_bold =
-                        Some(value.starts_with("bold") || value.parse().is_ok_and(|it: u16| it >= 600));
-                }
-                "font-style" if value != "inherit" => style.is_italic = Some(value != "normal"),
-                "text-decoration" | "text-decoration-line" => {
-                    style.is_struck = value.contains("line-through");
-                    style.is_underlined = value.contains("underline");
-                }
-                "font-family" => style.is_monospace = is_monospace(value),
-                "vertical-align" if matches!(value, "super" | "sub") && node.tag_name() == Some("span") => {
-                    style.is_raised = Some(value == "super");
-                }
-                "display" => style.is_hidden |= value == "none",
-                "white-space" => style.is_source = value == "pre",
-                "color" | "background-color" | "font-size" | "text-align" => style.has_other_looks = true,
-                _ => {}
-            }
+        for (name, value) in properties.iter().filter(|(_, value)| *value != "inherit") {
+            style.add_property(tag, name, value);
         }
         style.is_source &= style.is_monospace;
+
+        if matches!(tag, "font" | "center") || properties.keys().any(|it| is_look(it)) {
+            style.losses.push(LossKind::TextLooks);
+        }
+        // An offset can turn text into a superscript or subscript.
+        let is_offset =
+            |side| properties.get(side).is_some_and(|it| it.contains(|it| matches!(it, '1'..='9')));
+        if tag == "span" && style.is_raised.is_none() && (is_offset("top") || is_offset("bottom")) {
+            style.unrecognized.push("top".to_owned());
+        }
         style
+    }
+
+    fn add_property(&mut self, tag: &str, name: &str, value: &str) {
+        let is_inline = matches!(tag, "span" | "a" | "font" | "small" | "b" | "i" | "em" | "strong");
+        match (name, value) {
+            ("font-weight", _) => {
+                self.is_bold =
+                    Some(value.starts_with("bold") || value.parse().is_ok_and(|it: u16| it >= 600));
+            }
+            ("font-style", _) => self.is_italic = Some(value != "normal"),
+            ("font-family", _) => self.is_monospace = is_monospace(value),
+            ("text-decoration", _) => {
+                self.is_struck = value.contains("line-through");
+                self.is_underlined = value.contains("underline");
+                self.losses.extend(value.contains("overline").then_some(LossKind::Markings));
+            }
+            ("vertical-align", "super" | "sub") if is_inline => self.is_raised = Some(value == "super"),
+            ("vertical-align", _) if is_inline && value.contains(|it| matches!(it, '1'..='9')) => {
+                self.unrecognized.push(name.to_owned());
+            }
+            ("display", "none") | ("visibility", "hidden" | "collapse") | ("opacity" | "font-size", "0") => {
+                self.is_hidden = true;
+            }
+            ("display", "block" | "flex" | "grid" | "list-item") => self.is_block = is_inline,
+            ("display", "inline-block" | "inline-flex") => self.is_box = true,
+            ("white-space", _) => self.is_source = value == "pre",
+            ("background-color", _) => self.is_transparent = matches!(value, "transparent" | "none"),
+            (_, "none" | "normal" | "initial" | "unset" | "auto") => {}
+            ("text-transform", _) => self.losses.push(LossKind::Capitals),
+            ("background-image" | "list-style-image", _) if value.contains("url(") => {
+                self.losses.push(LossKind::Pictures);
+            }
+            // Google Docs sets this on every image.
+            ("transform", "rotate(0.00rad) translatez(0px)") | ("direction", "ltr") => {}
+            _ if name.starts_with('-') || is_listed(LAYOUT, name.split('-').next().unwrap_or(name)) => {}
+            _ => self.unrecognized.push(name.to_owned()),
+        }
     }
 }

@@ -44,6 +44,8 @@ pub(super) struct HtmlWriter {
     place: TextContext,
     /// True if the current paragraph, item or line contains text.
     has_text: bool,
+    /// True if the current item is a task. Some products mark one both on the item and inside it.
+    is_task: bool,
     /// Pending space or break to emit before the next text.
     space: &'static str,
     /// The open formats, outermost first.
@@ -126,7 +128,9 @@ impl HtmlWriter {
     /// Writes a task checkbox at the start of a list item, and a checkbox symbol elsewhere.
     pub(super) fn write_task_checkbox(&mut self, is_done: bool) {
         if self.place == TextContext::Item && !self.has_text {
-            self.write_prefix(if is_done { "[x] " } else { "[ ] " }, false);
+            if !std::mem::replace(&mut self.is_task, true) {
+                self.write_prefix(if is_done { "[x] " } else { "[ ] " }, false);
+            }
         } else if self.is_in_line() && !self.has_text {
             self.write_prefix(if is_done { "☒ " } else { "☐ " }, false);
         } else {
@@ -142,8 +146,9 @@ impl HtmlWriter {
         self.has_text = false;
     }
 
-    /// Writes a code block. `class` names its language.
-    pub(super) fn write_code(&mut self, code: &str, class: &str) {
+    /// Writes a code block.
+    pub(super) fn write_code(&mut self, code: &str, language: Option<&str>) {
+        let class = language.map(|it| format!("language-{}", escape_markup(it))).unwrap_or_default();
         let code = std::mem::take(&mut self.prefix) + &escape_markup(code);
         self.block(&format!("<pre><code class=\"{class}\">{code}"));
         self.text_end = self.html.trim_end().len();
@@ -186,6 +191,7 @@ impl HtmlWriter {
     pub(super) fn begin_item(&mut self, follows_item: bool) {
         self.block(if follows_item { "</li><li>" } else { "<li>" });
         self.place = TextContext::Item;
+        self.is_task = false;
     }
 
     pub(super) fn begin_line(&mut self, tag: &str) {
