@@ -226,6 +226,7 @@ async fn prompt_import_options(
     let choices = gtk::Box::builder().spacing(8).homogeneous(true).build();
     [&encoding, &separator, &decimal].into_iter().for_each(|choice| choices.append(choice));
     let scroller = gtk::ScrolledWindow::builder().child(&rows).min_content_height(240).build();
+    scroller.set_overlay_scrolling(false);
     scroller.set_min_content_width((window.width() - 120).clamp(0, PREVIEW_PIXELS_MAX));
     let content = vbox(12, &[&choices, &scroller]);
     let dialog = form_dialog(window, [&tr!("Import settings for “{name}”", name), "", tr("_Open")], &content);

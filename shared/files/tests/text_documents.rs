@@ -51,6 +51,12 @@ Then:
 
 > [!TIP]
 > Stir.
+> 
+> ```sh
+> stir
+> ```
+> 
+> - Drink.
 
 ```c++
 int a;

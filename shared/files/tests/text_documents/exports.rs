@@ -43,6 +43,13 @@ fn classes_format_text_like_inline_styles() {
 }
 
 #[test]
+fn style_of_a_row_or_list_applies_to_its_text() {
+    let css = "@layer page{.a{text-decoration:line-through}}";
+    let body = "<table><tr><td>a<td>b<tr class=a><td>9<td>7</table><ul class='a lst-kix_a-0'><li>c</ul>";
+    assert_imports(css, body, "| a     | b     |\n| ----- | ----- |\n| ~~9~~ | ~~7~~ |\n\n- ~~c~~");
+}
+
+#[test]
 fn most_specific_or_important_declaration_wins() {
     let css =
         "p .a{font-weight:700} .a{font-weight:400} .b{font-style:italic!important} .c{font:bold 9px/2 Arial}";
@@ -138,6 +145,10 @@ fn html_that_is_not_understood_is_reported() {
         (".a::before{content:'not '}", "<p class=a>paid", "unrecognized"),
         (".a:nth-child(2){text-decoration:line-through}", "<p>70<p class=a>90", "unrecognized"),
         ("", "10<span style='position:relative;top:-5px'>6</span>", "unrecognized"),
+        (".a{text-decoration:var(--line)}", "<p class=a>90", "unrecognized"),
+        ("@media (min-width:9px){.a{vertical-align:super}}", "10<span class=a>6</span>", "unrecognized"),
+        ("", "<pre>10<sup>6</sup></pre>", "unrecognized"),
+        (".a{display:none}", "<table><tr><td>a<td>b<tr class=a><td>c<td>d</table>", "hidden_text"),
         (".a{display:none}", "<p class=a>draft", "hidden_text"),
         (".a{background:url(tick.png)}", "<span class=a></span>", "pictures"),
         ("", "<ol type=a><li>one</ol>", "numbering"),

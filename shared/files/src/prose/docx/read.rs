@@ -104,8 +104,10 @@ struct Blocks {
     lists: Vec<ListItem>,
     /// Content that joins the next paragraph, because the break between them is an omitted change.
     joined: String,
-    /// The kind of callout or the language of the next group.
-    detail: String,
+    /// The language of the next code block.
+    language: String,
+    /// The background of the open callout. All of its paragraphs have it.
+    callout_fill: Option<String>,
 }
 
 impl Reader<'_> {
@@ -273,8 +275,38 @@ impl Reader<'_> {
 }
 
 impl Blocks {
-    /// Adds a block outside of any list or quote.
+    /// Adds a block outside of any list, quote or callout.
     fn add(&mut self, html: &str) {
+        self.end_callout();
+        self.add_ungrouped(html);
+    }
+
+    fn end_callout(&mut self) {
+        if self.callout_fill.take().is_some() {
+            self.close(None, 0);
+            self.html.push_str("</blockquote>");
+        }
+    }
+
+    /// Starts or ends a callout or a quote before a paragraph, as its bookmarks and background require.
+    fn update_quote(&mut self, paragraph: &Element) {
+        let background = paragraph.child("pPr").and_then(fill);
+        let kind = block_start::read(paragraph, block_start::QUOTE);
+        if kind.is_some() || background != self.callout_fill {
+            self.end_callout();
+        }
+        let Some(kind) = kind else { return };
+        if background.is_some() || self.group == Some(ParagraphRole::Quote) {
+            self.close(None, 0);
+        }
+        if background.is_some() {
+            self.html += &format!("<blockquote class=\"markdown-alert-{}\">", escape_markup(&kind));
+            self.callout_fill = background;
+        }
+    }
+
+    /// Adds a block outside of any list or ordinary quote.
+    fn add_ungrouped(&mut self, html: &str) {
         self.close(None, 0);
         self.html += &format!("<div>{}</div>{html}", std::mem::take(&mut self.joined));
     }
@@ -287,7 +319,8 @@ impl Blocks {
         source: &Element,
         styles: &Styles,
     ) {
-        let quote = Some(role).filter(|role| *role == ParagraphRole::Quote);
+        self.update_quote(source);
+        let quote = Some(role).filter(|role| *role == ParagraphRole::Quote && self.callout_fill.is_none());
         let label = item.as_ref().filter(|it| it.has_meaning() && !it.label.is_empty());
         let label = label
             .map(|it| format!("{}{} ", escape_markup(&it.label), loss(LossKind::Numbering, !it.is_exact)))
@@ -303,19 +336,18 @@ impl Blocks {
             None => indent > 0 && open.indent <= indent + INDENT_TOLERANCE,
         };
         let depth = self.lists.iter().take_while(encloses).count();
-        let prefix = if role == ParagraphRole::Code { block_start::CODE } else { block_start::QUOTE };
-        let detail = block_start::read(source, prefix);
-        if detail.is_some() && self.group == Some(role) {
+        let language = block_start::read(source, block_start::CODE);
+        if language.is_some() && self.group == Some(ParagraphRole::Code) {
             self.close(None, depth);
         }
-        self.detail = escape_markup(&detail.unwrap_or_default());
+        self.language = escape_markup(&language.unwrap_or_default());
         match (role, item) {
             (ParagraphRole::Heading(level), _) => {
                 let bookmarks =
                     source.find_all("bookmarkStart").into_iter().filter_map(|it| it.attribute("name"));
                 let anchors: String =
                     bookmarks.map(|it| format!("<a name=\"{}\"></a>", escape_markup(&it))).collect();
-                self.add(&format!("<h{level}>{anchors}{label}{content}</h{level}>"));
+                self.add_ungrouped(&format!("<h{level}>{anchors}{label}{content}</h{level}>"));
             }
             (ParagraphRole::Contents, _) => self.close(Some(role), 0),
             (_, Some(item)) if item.is_bullet || item.number().is_some() => {
@@ -350,10 +382,8 @@ impl Blocks {
         if !goes_on {
             self.html.push_str(if is_quote(self.group) { "</blockquote>" } else { "" });
             self.html.push_str(&match group {
-                Some(ParagraphRole::Code) => format!("<pre data-language=\"{}\">\n", self.detail),
-                Some(ParagraphRole::Quote) => {
-                    format!("<blockquote class=\"markdown-alert-{}\">", self.detail)
-                }
+                Some(ParagraphRole::Code) => format!("<pre data-language=\"{}\">\n", self.language),
+                Some(ParagraphRole::Quote) => "<blockquote>".to_owned(),
                 Some(ParagraphRole::Contents) => format!("<p>{}</p>", raw_markdown("[TOC]")),
                 _ => String::new(),
             });

@@ -8,6 +8,7 @@ use super::products::{CODE_DELIMITERS, code_language, is_callout_emoji};
 use super::style::{ElementStyle, InlineFormat};
 use super::{Normalizer, children, descendants, text_content, writer};
 use crate::FileError;
+use crate::losses::LossKind;
 use crate::prose::marks::is_mark;
 
 /// Maximum length of an emoji, which can consist of several characters.
@@ -18,6 +19,15 @@ impl Normalizer<'_> {
         let code = text_content(node);
         for lost in descendants(node).iter().filter(|it| it.tag_name() == Some("wbr")) {
             self.node(lost, look)?;
+        }
+        // A code block can only contain plain text, which turns 10³ into 103.
+        let has_meaning = |inner: &Node<'_>| {
+            let style = ElementStyle::new(inner, &self.styles.properties(inner));
+            let look = InlineFormat::default().for_element(inner, &style);
+            look.is_struck || look.is_raised.is_some()
+        };
+        if descendants(node).iter().filter(|it| it.tag_name().is_some()).any(has_meaning) {
+            self.lose(LossKind::Unrecognized);
         }
         if self.out.is_in_line() || code.replace(is_mark, "").trim().is_empty() {
             look.is_code = true;

@@ -14,6 +14,9 @@ use super::{attribute, attribute_equals, classes, descendants, text_content};
 /// Maximum number of rules that can apply to one page.
 const RULES_MAX: usize = 5_000;
 
+/// Maximum nesting depth of at-rules.
+const NESTING_MAX: usize = 8;
+
 /// Parts of selectors for states that a page is not in when it opens.
 const TRANSIENT: [&str; 7] = [":hover", ":focus", ":active", ":visited", ":target", "::selection", "::-"];
 
@@ -78,26 +81,37 @@ impl<'c> StyleSheet<'c> {
         let nodes = descendants(root);
         let page = Page { classes: nodes.iter().flat_map(classes).collect(), nodes };
         let mut sheet = StyleSheet::default();
-        sheet.add_rules(css, &page, true);
+        sheet.add_rules(css, &page, &[]);
         sheet.rules.sort_by_key(|rule| rule.selector.specificity());
         sheet.generated.sort_by_key(|rule| rule.selector.specificity());
         sheet
     }
 
-    fn add_rules(&mut self, css: &'c str, page: &Page<'_>, is_top_level: bool) {
+    /// Adds the rules in `css`, which is inside the at-rules with the heads `outer`.
+    fn add_rules(&mut self, css: &'c str, page: &Page<'_>, outer: &[&str]) {
+        let is_conditional = outer.iter().any(|it| !is_unconditional(it));
         for statement in split_outside_brackets(css, &['}', ';']) {
             let Some((head, body)) = statement.split_once('{') else { continue };
             let head = head.trim();
             let body = body.strip_suffix('}').unwrap_or(body);
-            if is_top_level && matches!(head, "@media screen" | "@media all" | "@media only screen") {
-                self.add_rules(body, page, false);
-            } else if !head.starts_with('@') {
-                let declarations = parse_declarations(body);
-                for selector in split_outside_brackets(head, &[',']) {
-                    let selector = selector.trim_end_matches(',').trim();
-                    if may_apply(selector, &page.classes) {
-                        self.add_rule(selector, declarations.clone(), page);
-                    }
+            if head.starts_with('@') {
+                if head != "@media print" && outer.len() < NESTING_MAX {
+                    self.add_rules(body, page, &[outer, &[head]].concat());
+                }
+                continue;
+            }
+            let declarations = parse_declarations(body);
+            let selectors = split_outside_brackets(head, &[',']).into_iter();
+            let selectors = selectors.map(|it| it.trim_end_matches(',').trim());
+            for selector in selectors.filter(|it| may_apply(it, &page.classes)) {
+                // Conditional and nested rules are not applied. No text is lost if they would hide it.
+                if is_conditional || body.contains('{') {
+                    let mut words = body.split(|it: char| !it.is_alphabetic() && it != '-');
+                    let has_meaning = words.any(|it| matches!(it, "line-through" | "super" | "sub"));
+                    self.skipped += usize::from(has_meaning && page.may_have_text(selector));
+                }
+                if !is_conditional {
+                    self.add_rule(selector, declarations.clone(), page);
                 }
             }
         }
@@ -146,6 +160,11 @@ impl Page<'_> {
         let mut matches = self.nodes.iter().filter(|it| subject.matches(&Element((*it).clone())));
         matches.any(|it| !text_content(it).trim().is_empty())
     }
+}
+
+/// Returns true for the head of an at-rule that applies on every screen.
+fn is_unconditional(head: &str) -> bool {
+    matches!(head, "@media screen" | "@media all" | "@media only screen") || head.starts_with("@layer")
 }
 
 fn matching<'r>(rules: &'r [Rule<'_>], node: &Node<'_>) -> impl Iterator<Item = &'r Declaration> {

@@ -32,7 +32,9 @@ impl Normalizer<'_> {
             let (list, after) = parts.split_at(1 + rest.iter().take_while(belongs).count());
             if self.out.is_in_line() {
                 for part in list {
-                    self.list_in_cell(part, look)?;
+                    if let Some(look) = self.enter_part(part, look) {
+                        self.list_in_cell(part, &look)?;
+                    }
                 }
             } else {
                 self.list(first, list, look)?;
@@ -40,6 +42,12 @@ impl Normalizer<'_> {
             parts = after;
         }
         Ok(())
+    }
+
+    /// Returns the formatting inside a list, or `None` if it is hidden. `look` already includes the style of
+    /// an ordinary list.
+    fn enter_part(&mut self, list: &Node<'_>, look: &InlineFormat) -> Option<InlineFormat> {
+        if list_part(list).is_some() { self.enter(list, look) } else { Some(look.clone()) }
     }
 
     /// Writes a list as lines of text, since a Markdown cell cannot contain blocks.
@@ -95,6 +103,7 @@ impl Normalizer<'_> {
                 self.descend(|walk| walk.lists(group, look))?;
                 continue;
             }
+            let Some(look) = self.enter_part(&group[0], look) else { continue };
             for child in children(&group[0]) {
                 let is_item = child.tag_name() == Some("li");
                 if is_item || child.tag_name().is_some() && !has_item {

@@ -252,6 +252,10 @@ impl Normalizer<'_> {
             self.out.write_raw_markdown(&label, &InlineFormat::default());
             return Ok(());
         }
+        if products::is_page_break(node) {
+            self.page_break();
+            return Ok(());
+        }
         let style = ElementStyle::new(node, &self.styles.properties(node));
         let look = &mut look.for_element(node, &style);
         if let Some(text) = (tag == "p" || is_heading(node)).then(|| text_content(node))
@@ -290,6 +294,25 @@ impl Normalizer<'_> {
             self.out.write_text(" ", look);
         }
         Ok(())
+    }
+
+    /// Returns the formatting inside an element that is not converted by itself, such as a table row. Returns
+    /// `None` if it is hidden.
+    fn enter(&mut self, node: &Node<'_>, look: &InlineFormat) -> Option<InlineFormat> {
+        let style = ElementStyle::new(node, &self.styles.properties(node));
+        if style.is_hidden {
+            self.hidden(node, look);
+            return None;
+        }
+        self.report_style(node, &style);
+        Some(look.for_element(node, &style))
+    }
+
+    fn page_break(&mut self) {
+        let html = format!("<p>{}</p>", writer::source(PAGE_BREAK));
+        if !self.out.is_empty() && !self.out.ends_with(&html) {
+            self.out.block(&html);
+        }
     }
 
     fn hidden(&mut self, node: &Node<'_>, look: &InlineFormat) {
@@ -345,15 +368,6 @@ impl Normalizer<'_> {
                 Some(kind) if kind != LossKind::TextColors || look.link.is_none() => self.lose(kind),
                 _ => {}
             },
-            "div"
-                if node.first_child().is_none()
-                    && attribute_equals(node, "style", "page-break-after: always") =>
-            {
-                let html = format!("<p>{}</p>", writer::source(PAGE_BREAK));
-                if !self.out.is_empty() && !self.out.ends_with(&html) {
-                    self.out.block(&html);
-                }
-            }
             _ if HEADINGS.contains(&tag) && self.out.is_in_line() => {
                 look.is_bold = true;
                 self.lose(LossKind::CellBlocks);
@@ -424,7 +438,7 @@ impl Normalizer<'_> {
 
     /// Writes a table, using the first row as the header. Merged cells are split, with the content going into
     /// the first cell.
-    fn table(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
+    fn table<'a>(&mut self, node: &Node<'a>, look: &InlineFormat) -> Result<(), FileError> {
         let rows = children(node).flat_map(|section| children(&section));
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();
         let is_cell = |node: &Node<'_>| matches!(node.tag_name(), Some("td" | "th"));
@@ -453,18 +467,25 @@ impl Normalizer<'_> {
         for caption in children(node).filter(|it| it.tag_name() == Some("caption")) {
             self.descend(|walk| walk.node(&caption, look))?;
         }
+        let visible = |row: Node<'a>| {
+            let section = self.enter(&row.parent()?, look)?;
+            Some((self.enter(&row, &section)?, row))
+        };
+        let rows: Vec<_> = rows.into_iter().filter_map(visible).collect();
         if self.out.is_in_line() {
             self.lose(LossKind::CellBlocks);
-            for (at, cell) in rows.iter().flat_map(|row| children(row).filter(is_cell).enumerate()) {
-                self.out.write_prefix(if at == 0 { "" } else { " | " }, at == 0);
-                self.descend(|walk| walk.node(&cell, look))?;
+            for (look, row) in &rows {
+                for (at, cell) in children(row).filter(is_cell).enumerate() {
+                    self.out.write_prefix(if at == 0 { "" } else { " | " }, at == 0);
+                    self.descend(|walk| walk.node(&cell, look))?;
+                }
             }
             return Ok(());
         }
         self.out.block("<table>");
         // For each column, the first row not covered by a cell spanning from above.
         let mut free_from: Vec<usize> = Vec::new();
-        for (at, row) in rows.iter().enumerate() {
+        for (at, (look, row)) in rows.iter().enumerate() {
             let (tag, look) = if at == 0 { ("th", &look.without_bold()) } else { ("td", look) };
             let (mut column, empty) = (0, format!("<{tag}></{tag}>"));
             self.out.block("<tr>");

@@ -88,6 +88,14 @@ pub(super) fn is_callout_emoji(node: &Node<'_>) -> bool {
     inside.next().is_some_and(|it| has_class(&it, "icon")) && inside.next().is_none()
 }
 
+/// Returns true for our own page break, and for that of Google Docs.
+pub(super) fn is_page_break(node: &Node<'_>) -> bool {
+    let styles = ["page-break-after: always", "page-break-before:always;display:none;"];
+    matches!(node.tag_name(), Some("div" | "hr"))
+        && node.first_child().is_none()
+        && styles.iter().any(|it| attribute_equals(node, "style", it))
+}
+
 /// Returns the language of a `pre` element, which may also be set on an element in it or around it.
 pub(super) fn code_language(pre: &Node<'_>) -> Option<String> {
     let declared = |node: &Node<'_>| {

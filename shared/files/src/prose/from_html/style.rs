@@ -39,6 +39,7 @@ pub(super) struct ElementStyle {
     is_italic: Option<bool>,
     is_struck: bool,
     is_underlined: bool,
+    is_highlighted: bool,
     is_monospace: bool,
     pub(super) is_hidden: bool,
     /// True for superscript, false for subscript.
@@ -78,7 +79,9 @@ impl InlineFormat {
                 || matches!(tag, "code" | "tt" | "kbd" | "samp")
                 || style.is_monospace && matches!(tag, "span" | "font"),
             is_underlined: self.is_underlined || style.is_underlined || matches!(tag, "u" | "ins"),
-            is_highlighted: self.is_highlighted || tag == "mark" && !style.is_transparent,
+            is_highlighted: self.is_highlighted
+                || style.is_highlighted
+                || tag == "mark" && !style.is_transparent,
             is_raised: style.is_raised.or(self.is_raised),
             is_title: self.is_title,
             is_done: self.is_done,
@@ -143,6 +146,10 @@ impl ElementStyle {
     fn add_property(&mut self, tag: &str, name: &str, value: &str) {
         let is_inline = matches!(tag, "span" | "a" | "font" | "small" | "b" | "i" | "em" | "strong");
         match (name, value) {
+            ("text-decoration" | "vertical-align" | "display", _) if value.starts_with("var(") => {
+                self.unrecognized.push(name.to_owned());
+            }
+            ("background-color", "#ffff00" | "#ff0" | "yellow") if is_inline => self.is_highlighted = true,
             ("font-weight", _) => {
                 self.is_bold =
                     Some(value.starts_with("bold") || value.parse().is_ok_and(|it: u16| it >= 600));
