@@ -123,8 +123,8 @@ pub(super) fn read(
     let (text, losses) = decode(file, &form);
     let fields = fields(&text, form.separator)?;
     let context = InputContext { locale: locale.with_decimal(form.decimal), year: None };
-    let texts: Vec<&str> = fields.iter().map(|(_, field)| &**field).collect();
-    let typed = CellInput::parse_all(&texts, &context);
+    let texts = Vec::from_iter(fields.iter().map(|(at, field)| (at.col, &**field)));
+    let typed = CellInput::parse_columns(&texts, &context);
     let (mut styles, mut places) = (Vec::new(), HashMap::new());
     let (mut cells, mut looks) = (Vec::with_capacity(typed.len()), Vec::new());
     let codes = code_columns(&fields);
@@ -344,6 +344,21 @@ mod tests {
     fn detect_dialect(file: &[u8]) -> (String, char, char) {
         let form = guess_dialect(file, &Locale::default());
         (form.encoding, form.separator, form.decimal)
+    }
+
+    #[test]
+    fn notation_of_a_column_comes_from_itself_or_from_other_columns_of_numbers() {
+        let last_field = |file: &str| {
+            let (mut book, _) = read(file.as_bytes(), None, &Locale::default()).unwrap();
+            match book.sheets.remove(0).cells.pop().unwrap().value {
+                CellInput::Number(number, _) => number,
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!(last_field("note,kg\n\"1,5\",1.234\nlate,2.345"), 2.345);
+        assert_eq!(last_field("price;count\n1.234,50;2.000"), 2_000.0);
+        assert_eq!(last_field("price,kg\n\"1,5\",0.25\n\"2,5\",2.345"), 2.345);
+        assert_eq!(last_field("price,count\n0.5,\"1,5\"\n0.75,2.345"), 2_345.0);
     }
 
     #[test]

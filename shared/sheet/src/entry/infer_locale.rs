@@ -23,6 +23,18 @@ pub(super) fn infer_context(context: &InputContext, texts: &[&str]) -> InputCont
     agreed
 }
 
+/// Returns true if most of a column's non-empty fields look like numbers or dates. The first one may be a
+/// header, so it only counts if it does.
+pub(super) fn is_mostly_numeric(texts: &[&str]) -> bool {
+    let is_numeric = |text: &&str| {
+        let digits = text.chars().filter(char::is_ascii_digit).count();
+        digits > 0 && digits >= text.chars().filter(|letter| letter.is_alphabetic()).count()
+    };
+    let has_header = texts.first().is_some_and(|first| !is_numeric(first));
+    let filled = texts.iter().copied().skip(usize::from(has_header)).filter(|text| !text.trim().is_empty());
+    2 * filled.clone().filter(is_numeric).count() > filled.count()
+}
+
 /// Returns the common value, if all values are equal.
 fn common_value<T: PartialEq>(mut all: impl Iterator<Item = T>) -> Option<T> {
     let first = all.next()?;

@@ -17,6 +17,8 @@ mod number;
 
 pub(super) use edit_text::to_input_text;
 
+use std::collections::BTreeMap;
+
 use super::formula::scan::{FormulaToken, scan};
 use super::locale::Locale;
 
@@ -61,6 +63,23 @@ impl CellInput {
             typed => typed,
         });
         typed.collect()
+    }
+
+    /// Parses the fields of a table, each with the index of its column. A column's notation is inferred from
+    /// its own fields, or else from the other columns that mostly hold numbers or dates.
+    pub fn parse_columns(fields: &[(usize, &str)], context: &InputContext) -> Vec<CellInput> {
+        let mut columns: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
+        for (column, text) in fields {
+            columns.entry(*column).or_default().push(text);
+        }
+        let numeric = columns.values().filter(|texts| infer_locale::is_mostly_numeric(texts));
+        let context = infer_locale::infer_context(context, &Vec::from_iter(numeric.flatten().copied()));
+
+        let mut parsed = BTreeMap::new();
+        for (column, texts) in columns {
+            parsed.insert(column, CellInput::parse_all(&texts, &context).into_iter());
+        }
+        fields.iter().filter_map(|(column, _)| parsed.get_mut(column)?.next()).collect()
     }
 
     fn read(text: &str, context: &InputContext) -> CellInput {
