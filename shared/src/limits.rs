@@ -401,6 +401,18 @@ pub const PENDING_UPDATES_MAX: usize = 2 * ROOM_PUBLISHING_MAX;
 /// Maximum total size, in bytes, of a document's updates that are waiting for a missing dependency.
 pub const PENDING_BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 
+/// Maximum number of rows, columns, values and filters in a pivot table's definition, in total.
+pub const PIVOT_FIELDS_MAX: usize = 32;
+
+/// Maximum number of cells that a pivot table fills.
+pub const PIVOT_CELLS_MAX: usize = 500_000;
+
+/// Maximum length of a number format in a pivot table, in bytes.
+pub const PIVOT_FORMAT_BYTES_MAX: usize = 128;
+
+/// Maximum number of items that the apps list for a pivot table's filter.
+pub const PIVOT_LISTED_ITEMS_MAX: usize = 200;
+
 /// Maximum cell formula length, in bytes.
 pub const FORMULA_BYTES_MAX: usize = 8 * 1024;
 

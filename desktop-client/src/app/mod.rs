@@ -217,7 +217,7 @@ impl Component for App {
     type Widgets = ();
 
     fn init_root() -> adw::ApplicationWindow {
-        adw::ApplicationWindow::builder().default_width(1110).default_height(720).title("RustiDocs").build()
+        adw::ApplicationWindow::builder().default_width(1140).default_height(720).title("RustiDocs").build()
     }
 
     fn init(init: Init, root: adw::ApplicationWindow, sender: ComponentSender<App>) -> ComponentParts<App> {

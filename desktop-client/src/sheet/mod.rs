@@ -10,14 +10,13 @@
 //! - [`tools`]: the toolbar. `strokes`: cell borders.
 //! - [`replace_bar`]: replaces search matches. `conflicts`: describes conflicting edits.
 //! - `sort_dialog`, `duplicates_dialog`, `filter_popover`: table options. [`filter_bar`]: the filter status.
-//! - [`chart_view`]: the chart widget that overlays the grid. [`chart_dialog`]: the chart editing dialog.
+//! - [`chart_view`]: the chart widget that overlays the grid. `side_panel`: edits charts and pivot tables.
 //! - [`tabs`]: the sheet tabs. [`busy_indicator`]: the busy indicator.
 
 pub mod axis;
 mod binding;
 pub mod busy_indicator;
 pub mod cell_editor;
-pub mod chart_dialog;
 pub mod chart_view;
 mod colors;
 mod conflicts;
@@ -30,6 +29,7 @@ pub mod grid;
 pub mod page;
 pub(crate) mod print;
 pub mod replace_bar;
+mod side_panel;
 mod sort_dialog;
 mod strokes;
 pub mod tabs;

@@ -94,7 +94,7 @@ impl Component for SheetPage {
         let notice = BusyIndicator::opening();
         let indicators = notice.overlay_on(&cells);
         indicators.add_overlay(&parts.calculation.label);
-        root.append(&indicators);
+        root.append(&hbox(0, &[&indicators, parts.panel.widget()]));
         schedule_busy_indicator(&sender);
         append_all(&root, &[parts.conflicts.widget(), parts.filter.widget(), parts.tabs.widget()]);
 

@@ -11,7 +11,7 @@
 //!   reader).
 //! - The main story, with three kinds of clients: [`failover`].
 //! - Text documents: [`collaboration`], [`other_editors`].
-//! - Spreadsheets: [`budget`], [`invoice`], [`parity`].
+//! - Spreadsheets: [`budget`], [`invoice`], [`parity`], [`pivot_tables`].
 //! - Managing documents: [`documents`], [`sharing`], [`versions`].
 //! - Starting and crashing: [`start`], [`resume`], [`crash_recovery`].
 //! - Users on other machines: [`hosting`].
@@ -31,6 +31,7 @@ mod intent;
 mod invoice;
 mod other_editors;
 mod parity;
+mod pivot_tables;
 mod resume;
 mod session;
 mod sharing;

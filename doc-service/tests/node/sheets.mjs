@@ -285,10 +285,10 @@ const requests = {
     const top = async () => (await chart(ben).boundingBox()).y
     const old = await top()
     await chart(ana).press('Enter')
+    const plain = await picture(ben)
     await ana.getByLabel('Value axis title').fill('Euros')
     await ana.getByLabel('Data labels').check()
-    const plain = await picture(ben)
-    await ana.getByRole('button', { name: 'Apply' }).click()
+    await ana.keyboard.press('Escape')
     await chart(ben).locator(`img:not([src="${plain}"])`).waitFor()
     await chart(ben).press('Enter')
     assert.equal(await ben.getByLabel('Value axis title').inputValue(), 'Euros')

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use rustidocs_formula::{
-    Address, Change, Content, Engine, Environment, Explanation, Settings, SheetSettings, Value,
+    Address, Change, Content, Engine, Environment, Explanation, PivotCell, Settings, SheetSettings, Value,
 };
 use rustidocs_sheet::grid::splices::RowSplices;
 
@@ -65,13 +65,15 @@ pub struct ComputedCell {
     pub value: CalcValue,
     /// The reason for an error, or a hint.
     pub explanation: Option<Box<Explanation>>,
+    /// The cell's place in a pivot table.
+    pub pivot: Option<Box<PivotCell>>,
 }
 
 impl ComputedCell {
     /// Returns [`LIMIT_ERROR`] as the value of the cell at this sheet, row and column.
     pub(super) fn uncalculated((sheet, row, col): (usize, usize, usize)) -> ComputedCell {
         let value = CalcValue::Error(LIMIT_ERROR.to_owned());
-        ComputedCell { sheet, row, col, value, explanation: Some(Box::new(Explanation::LIMIT)) }
+        ComputedCell { sheet, row, col, value, explanation: Some(Box::new(Explanation::LIMIT)), pivot: None }
     }
 }
 
@@ -114,12 +116,13 @@ impl Evaluator {
             return CalcOutcome { values: Vec::new(), is_partial, is_canceled: true };
         }
         let changes = engine.take_changes().filter(|change| is_partial || *change.value != Value::Empty);
-        let values = changes.map(|Change { at, value, explanation }| ComputedCell {
+        let values = changes.map(|Change { at, value, explanation, pivot }| ComputedCell {
             sheet: at.sheet as usize,
             row: at.row as usize,
             col: at.col as usize,
             value: value.into(),
             explanation: explanation.map(Box::new),
+            pivot: pivot.map(Box::new),
         });
         CalcOutcome { values: values.collect(), is_partial, is_canceled: false }
     }

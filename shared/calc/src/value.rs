@@ -1,10 +1,11 @@
 //! Cell values.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
-use rustidocs_formula::Explanation;
+use rustidocs_formula::{Explanation, PivotCell};
 use rustidocs_sheet::exchange::plain::{self, NumberOrigin};
 use rustidocs_sheet::grid::cell_map::CellMap;
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
@@ -76,6 +77,7 @@ impl CalcValue {
 pub(super) struct FormulaResult {
     pub(super) value: CalcValue,
     pub(super) explanation: Option<Box<Explanation>>,
+    pub(super) pivot: Option<Box<PivotCell>>,
 }
 
 /// All formula values in a workbook, keyed by cell so that they stay valid when cells move.
@@ -143,9 +145,15 @@ impl Values {
         }
     }
 
+    /// Returns a cell's number format: its own, that of its pivot table, or one that its formula inherits.
+    pub fn number_format<'a>(&'a self, sheet: &'a Sheet, cell: CellKey) -> Option<Cow<'a, str>> {
+        let of_pivot_table = || self.pivot_cell(sheet, cell)?.number_format.as_deref().map(Cow::Borrowed);
+        sheet.effective_format(cell).or_else(of_pivot_table)
+    }
+
     /// Returns a cell's displayed text, in its number format.
     pub fn display_text(&self, sheet: &Sheet, cell: CellKey) -> String {
         self.cell_value(sheet, cell)
-            .format_for_display(sheet.effective_format(cell).as_deref(), sheet.locale())
+            .format_for_display(self.number_format(sheet, cell).as_deref(), sheet.locale())
     }
 }

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use crate::draft::Draft;
 use crate::gesture::Gesture;
+use crate::pivot::PivotSettings;
 use crate::records::{self, RecordBatch};
 use crate::reference::{CellRef, ColumnRef, RangeRef, SheetScope};
 use crate::style::CellStyle;
@@ -223,6 +224,25 @@ pub enum Operation {
     },
     /// Deletes the chart with this id.
     DeleteChart { chart: String },
+    /// Inserts a pivot table that summarizes a range, or the list around a single cell. The first row is the
+    /// header. The pivot table starts in the empty `cell`, which can name another sheet, or else on a new
+    /// sheet. To delete it, clear that cell.
+    InsertPivotTable {
+        range: RangeRef,
+        #[ts(optional)]
+        cell: Option<CellRef>,
+        #[serde(flatten)]
+        settings: PivotSettings,
+    },
+    /// Changes the pivot table that `cell` is part of. `source` is the address or name of other data, in
+    /// which the fields are found by their names.
+    ChangePivotTable {
+        cell: CellRef,
+        #[ts(optional)]
+        source: Option<String>,
+        #[serde(flatten)]
+        settings: PivotSettings,
+    },
     /// Resolves the conflicts with the given ids by keeping one of the conflicting versions.
     ResolveConflicts { conflicts: Vec<String>, keep: ConflictSide },
     /// Enters the tables in `html`, or else the tab-separated `text`. In the apps, the cells that the user
@@ -295,6 +315,8 @@ impl Operation {
             | Operation::RemoveDuplicates { .. }
             | Operation::SetFilter { .. }
             | Operation::UpsertRecords { .. }
+            | Operation::InsertPivotTable { .. }
+            | Operation::ChangePivotTable { .. }
             | Operation::Gesture(Gesture::QuickSort { .. }) => true,
             Operation::SetValues { rendering, .. }
             | Operation::UpdateRecords { batch: RecordBatch { rendering, .. }, .. } => {
@@ -331,6 +353,7 @@ impl Operation {
             | Operation::RemoveDuplicates { range, .. }
             | Operation::SetFilter { range, .. }
             | Operation::InsertChart { range, .. }
+            | Operation::InsertPivotTable { range, .. }
             | Operation::Paste { range, .. }
             | Operation::PaintFormat { range, .. } => Some(range),
             Operation::ChangeChart { change, .. } => change.range.as_mut(),
@@ -341,7 +364,9 @@ impl Operation {
     /// Returns the cell that a public command applies to.
     pub(crate) fn cell(&self) -> Option<&CellRef> {
         match self {
-            Operation::Type { cell, .. } | Operation::Note { cell, .. } => Some(cell),
+            Operation::Type { cell, .. }
+            | Operation::Note { cell, .. }
+            | Operation::ChangePivotTable { cell, .. } => Some(cell),
             Operation::Replace { cell, .. } => cell.as_ref(),
             Operation::ChangeChart { change, .. } => change.cell.as_ref(),
             _ => None,

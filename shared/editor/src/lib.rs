@@ -29,7 +29,7 @@
 //! - [`user`]: the requesting user. [`outcome`]: the result, or the reason for rejection.
 //! - `apply`: executes a command. `tables`: sorts and removes duplicates. `filters`: filters.
 //! - [`values`]: the values that API clients read and write. [`text`]: text document commands.
-//! - [`records`]: the rows of a table, by id and column name.
+//! - [`records`]: the rows of a table, by id and column name. [`pivot`]: the settings of pivot tables.
 //! - [`limits`]: command size limits for a process that serves multiple users.
 //! - [`comments`]: threads on text and cells, and suggestions.
 //! - [`base`]: runs commands that were written for an earlier state of the workbook.
@@ -49,6 +49,7 @@ pub mod limits;
 #[cfg(any(test, feature = "testing"))]
 pub mod oracle;
 pub mod outcome;
+pub mod pivot;
 pub mod records;
 pub mod reference;
 pub mod style;

@@ -290,6 +290,8 @@ impl ListEditor {
                 let options = json!({"value_axis": {"title": new}, "data_labels": true, "colors": colors});
                 json!({"chart": chart, "title": "Prices", "options": options})
             }
+            "insert_pivot_table" => json!({"range": "A1:B3", "rows": [{"column": "A"}]}),
+            "change_pivot_table" => json!({"sheet": "Sheet3", "cell": "A1", "values": [{"column": "B"}]}),
             "remove_rule" => json!({"rule": rule}),
             "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
             "note" | "freeze_panes" => json!({"cell": cell, "text": "Is this right?"}),

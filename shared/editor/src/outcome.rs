@@ -23,6 +23,8 @@ pub struct CommandOutcome {
     pub new_sheet: Option<SheetId>,
     /// The id of the chart that the command added.
     pub new_chart: Option<String>,
+    /// The sheet and the first cell of the pivot table that the command added.
+    pub new_pivot_table: Option<(SheetId, Position)>,
     /// The number of records that an upsert added.
     pub added: Option<usize>,
     /// True if the user's personal filters may have changed which rows are visible.

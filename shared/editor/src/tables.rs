@@ -46,6 +46,36 @@ impl<'a> Table<'a> {
         Ok(Table { scope, values, selection, region, header, names: Vec::new(), names_row: 0 })
     }
 
+    /// Returns the table in exactly these cells, the first row of which is its header.
+    pub(crate) fn with_header(scope: SheetScope<'a>, values: &'a Values, range: CellRange) -> Table<'a> {
+        let mut table = Table {
+            scope,
+            values,
+            selection: range.into(),
+            region: Region { range, header: true },
+            header: Some(true),
+            names: Vec::new(),
+            names_row: range.first_row,
+        };
+        table.names = table.names_in(range.first_row);
+        table
+    }
+
+    /// Returns the name of a column of a table [with a header](Table::with_header), which may be empty.
+    pub(crate) fn name(&self, col: usize) -> &str {
+        let index = col.checked_sub(self.region.range.first_col);
+        index.and_then(|index| self.names.get(index)).map_or("", String::as_str)
+    }
+
+    /// Returns a column's name if that identifies it, and otherwise its letters.
+    pub(crate) fn column_ref(&mut self, col: usize) -> ColumnRef {
+        let by_name = ColumnRef::NameOrLetters(self.name(col).to_owned());
+        if !self.name(col).is_empty() && self.column(&by_name) == Ok(col) {
+            return by_name;
+        }
+        Index::Id(letters(col)).into()
+    }
+
     /// Returns the position of one of the table's columns. Using a name shows that the row of names is a
     /// header.
     pub(crate) fn column(&mut self, column: &ColumnRef) -> Result<usize, CommandRejection> {
@@ -102,19 +132,23 @@ impl<'a> Table<'a> {
             let region = self.values.region(sheet, &Selection::cell(range.top_left()))?;
             Some(region.range)
         });
-        let names_in = |row: usize| -> Vec<String> {
-            let name = |col| Some(self.values.display_text(sheet, sheet.key_at(row, col)?).trim().to_owned());
-            (range.first_col..=range.last_col).map(|col| name(col).unwrap_or_default()).collect()
-        };
 
         let row = match (self.header, whole) {
             (Some(true), _) | (_, None) => range.first_row,
             (_, Some(whole)) => whole.first_row,
         };
         if row < range.first_row || self.header != Some(false) {
-            self.names = names_in(row);
+            self.names = self.names_in(row);
             self.names_row = row;
         }
+    }
+
+    fn names_in(&self, row: usize) -> Vec<String> {
+        let sheet = self.scope.sheet;
+        let name = |col| Some(self.values.display_text(sheet, sheet.key_at(row, col)?).trim().to_owned());
+        (self.region.range.first_col..=self.region.range.last_col)
+            .map(|col| name(col).unwrap_or_default())
+            .collect()
     }
 
     fn unknown_column(&self, name: &str) -> CommandRejection {

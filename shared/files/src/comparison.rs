@@ -261,6 +261,8 @@ impl Comparison {
                     (Difference::Error, RepairStrategy::KeepForErrors) if is_cause() => None,
                     // The table is too large, or the other file's cached values are incomplete.
                     _ if body.starts_with(WHAT_IF) || body.contains(external::MARK) && is_cause() => None,
+                    // Its pivot table was imported as values. `IFERROR` may have hidden the error.
+                    _ if body.contains("GETPIVOTDATA(") && is_cause() => None,
                     (_, RepairStrategy::KeepForErrors) => continue,
                     (_, RepairStrategy::Intersect) => Some(add_implicit_intersection(&formula, &ranges))
                         .filter(|new| *new != formula || !is_cause()),

@@ -1,15 +1,11 @@
 //! Converts between file formats.
 
-use std::time::Duration;
-
-use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::update::entries;
 use rustidocs_sheet::Workbook;
 use rustidocs_sheet::document::genesis::genesis;
-use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
 use super::export::{ExportedFile, export};
-use super::{FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process};
+use super::{FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, calculate_values, process};
 
 /// Client id of the intermediate document, which is never shared.
 const CLIENT: u64 = 1;
@@ -33,15 +29,4 @@ pub fn convert(
     let workbook = Workbook::from_state(&state).map_err(|bad| damaged(&bad))?;
     let exported = export(&workbook, &*calculate_values(&workbook)?, format, sheet)?;
     Ok((exported, losses))
-}
-
-/// Calculates all formulas and waits for the results.
-///
-/// # Errors
-///
-/// Returns [`FileError::Limit`] if the evaluator cannot start or times out.
-pub fn calculate_values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
-    let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| FileError::Limit)?;
-    evaluator.load(workbook);
-    evaluator.wait(Duration::from_secs(VALUES_WAIT_SECONDS_MAX)).ok_or(FileError::Limit)
 }

@@ -37,6 +37,7 @@
 mod arrays;
 mod binary;
 mod cached_values;
+mod calculate;
 mod comparison;
 pub mod convert;
 mod date_time;
@@ -55,7 +56,8 @@ pub mod text;
 mod xls;
 mod xlsx;
 
-pub use convert::{calculate_values, convert};
+pub use calculate::calculate_values;
+pub use convert::convert;
 pub use error::FileError;
 pub use export::export;
 pub use format::Format;

@@ -36,7 +36,8 @@ mod syntax;
 mod value;
 
 pub use engine::{Canceled, Change, Content, Engine, Explanation};
+pub use functions::is_pivot_item;
 pub use grid::Address;
 pub use limits::STACK_BYTES;
 pub use settings::{Environment, Settings, SheetSettings};
-pub use value::{Error, Value};
+pub use value::{Error, PivotCell, PivotLine, Value};

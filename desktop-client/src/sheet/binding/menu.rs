@@ -30,6 +30,8 @@ const ACTIONS: &[(&str, ActionFn)] = &[
     ("pasteTransposed", |binding| binding.paste(PasteMode::Transposed)),
     ("clear", |binding| binding.run_on_selected_ranges(|range| Operation::Clear { range })),
     ("chart", |binding| binding.insert_chart()),
+    ("pivot", Binding::open_pivot_table),
+    ("editPivot", Binding::open_pivot_table),
     ("goToChart", |binding| binding.focus_first_chart()),
     ("insertRows", |binding| binding.insert(Axis::Row)),
     ("insertCols", |binding| binding.insert(Axis::Col)),
@@ -115,6 +117,7 @@ impl Binding {
             }
             "link" => self.active_link().is_some(),
             "chart" => self.has_charts(),
+            "pivot" => self.is_in_pivot_table(),
             "rows" => rows || !cols,
             "cols" => cols || !rows,
             "header" => rows || cols,

@@ -33,6 +33,7 @@ use super::filter_bar::FilterBar;
 use super::formula_bar::FormulaBar;
 use super::function_help::FunctionHelp;
 use super::grid::Grid;
+use super::side_panel::SidePanel;
 use super::tabs::Tabs;
 use super::tools::Toolbar;
 use crate::i18n::tr;
@@ -48,6 +49,7 @@ mod display;
 mod editing;
 mod formulas;
 mod menu;
+mod open_editor;
 mod saving;
 mod sheets;
 mod tools;
@@ -60,6 +62,7 @@ use editing::completion::Completion;
 use editing::typing::NO_PERMISSION;
 use formulas::assist::Suggestions;
 use formulas::pointing::PointedReference;
+use open_editor::OpenEditor;
 pub(crate) use saving::SheetContent;
 
 /// Messages from the binding to its page.
@@ -90,6 +93,7 @@ pub(super) struct SheetWidgets {
     pub(super) tools: Toolbar,
     pub(super) help: FunctionHelp,
     pub(super) filter: FilterBar,
+    pub(super) panel: SidePanel,
     pub(super) conflicts: ConflictBar<ConflictEvent>,
     pub(super) calculation: CalculationIndicator,
     /// The text in the formula bar and in the cell editor.
@@ -110,6 +114,7 @@ impl SheetWidgets {
             tools: Toolbar::new(),
             help: FunctionHelp::default(),
             filter: FilterBar::new(),
+            panel: SidePanel::new(),
             conflicts: ConflictBar::new(),
             calculation: CalculationIndicator::new(),
             text,
@@ -165,6 +170,7 @@ pub(super) struct Binding {
     /// The local user's name.
     person: RefCell<String>,
     charts: Charts,
+    editor_in_panel: RefCell<Option<OpenEditor>>,
     /// The toast whose button undoes the latest edit.
     undo_toast: glib::WeakRef<adw::Toast>,
     /// True if the user can edit and the document is displayed.
@@ -215,6 +221,7 @@ impl Binding {
             helping: RefCell::default(),
             person: RefCell::default(),
             charts: Charts::default(),
+            editor_in_panel: RefCell::default(),
             undo_toast: glib::WeakRef::new(),
             editable: Cell::new(false),
             may_edit: Cell::new(false),
@@ -222,6 +229,11 @@ impl Binding {
             report: Box::new(report),
         });
         binding.attach();
+        let closing = Rc::downgrade(&binding);
+        binding
+            .parts
+            .panel
+            .connect_close(move || _ = closing.upgrade().inspect(|binding| binding.close_panel()));
         binding.show(&[WorkbookChange::Sheets]);
         binding
     }
@@ -273,6 +285,7 @@ impl Binding {
         self.clear_matches();
         self.load_cells(true);
         self.show_charts();
+        self.update_panel();
         self.update_accessible_description();
         self.update_toolbar();
         (self.report)(BindingEvent::Changed);
@@ -295,6 +308,7 @@ impl Binding {
         self.update_formula_bar();
         self.show_dropdown_indicator();
         self.parts.conflicts.set_editable(editable);
+        self.update_panel();
     }
 
     /// Resubmits edits that the session was too busy to accept.

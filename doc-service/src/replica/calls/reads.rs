@@ -192,6 +192,11 @@ fn capture(
             let all = all.into_iter().map(ListedConflict::Sheet);
             return Ok(CapturedRead::Done(Body::Json(json!(ConflictList::select(all, page)?))));
         }
+        (ReplicaContent::Sheet(session), ReadOp::Tables(_))
+            if records::outline_needs_values(session.document().workbook()) =>
+        {
+            session.state(context)
+        }
         // These operations do not need formula values, so they do not start the evaluator.
         (
             ReplicaContent::Sheet(session),
@@ -314,7 +319,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Conflicts(_) => {
             return Err(Problem::corrupt("conflicts are not available for a workbook snapshot"));
         }
-        ReadOp::Tables(page) => json!(records::outline(workbook, &page)?),
+        ReadOp::Tables(page) => json!(records::outline(state, &page)?),
         ReadOp::Records(table, query) => json!(records::list(state, &table, query)?),
         ReadOp::Root(..) => return Err(Problem::invalid("spreadsheets have no rich text")),
         ReadOp::Data => return Err(Problem::invalid("read a spreadsheet's values or records instead")),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_document::api::Page;
 use rustidocs_editor::address::qualified;
+use rustidocs_editor::pivot::PivotDescription;
 use rustidocs_editor::records::RecordList;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::CellValue;
@@ -52,6 +53,8 @@ pub struct WorkbookOutline {
     page: TableOutlinePage,
     /// The defined names and their formulas.
     names: BTreeMap<String, String>,
+    /// The pivot tables.
+    pivot_tables: Vec<PivotDescription>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -69,7 +72,15 @@ fn is_ambiguous(workbook: &Workbook, table: &str) -> bool {
     SheetScope::new(workbook, "").and_then(|scope| RecordList::named(&scope, table)).is_err()
 }
 
-pub(super) fn outline(workbook: &Workbook, page: &PageQuery) -> Result<WorkbookOutline, Problem> {
+/// Returns true if the outline depends on formula results, which determine the sizes of pivot tables.
+pub(super) fn outline_needs_values(workbook: &Workbook) -> bool {
+    workbook.sheets().iter().any(|sheet| !sheet.pivot_cells().is_empty())
+}
+
+pub(super) fn outline(state: &WorkbookState, page: &PageQuery) -> Result<WorkbookOutline, Problem> {
+    let workbook = &state.workbook;
+    let values = if outline_needs_values(workbook) { state.values()? } else { Default::default() };
+    let pivot_tables = PivotDescription::all(workbook, &values);
     let describe = |sheet: &Sheet, table: SheetTable| {
         let CellRange { first_row: row, first_col: col, .. } = table.range;
         let is_calculated = |col| {
@@ -101,7 +112,8 @@ pub(super) fn outline(workbook: &Workbook, page: &PageQuery) -> Result<WorkbookO
     let mut sheets = Vec::new();
     let mut tables = Vec::new();
     for sheet in workbook.sheets() {
-        let [row, col] = <[usize; 2]>::from(sheet.used_extent()).map(|count| count.saturating_sub(1));
+        let used = values.used_extent(sheet);
+        let [row, col] = [used.row, used.col].map(|count| count.saturating_sub(1));
         sheets.push(qualified(sheet, CellRange::between(Position::default(), Position { row, col })));
         let lists = workbook
             .plain_lists(sheet)
@@ -112,6 +124,7 @@ pub(super) fn outline(workbook: &Workbook, page: &PageQuery) -> Result<WorkbookO
     }
     let names = workbook.listed_names().filter(|(name, _)| workbook.table(name).is_none());
     Ok(WorkbookOutline {
+        pivot_tables,
         sheets,
         page: page.select_in_order("tables", tables, |table| table.name.clone())?,
         names: names.map(|(name, formula)| (name.to_owned(), formula)).collect(),

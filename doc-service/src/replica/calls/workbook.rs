@@ -219,7 +219,9 @@ impl ScratchWorkbook {
             base.check(workbook)?;
         }
         let new_sheet = outcome.new_sheet.and_then(|id| workbook.sheet(&id));
+        let pivot_table = outcome.new_pivot_table.and_then(|(id, at)| Some((workbook.sheet(&id)?, at)));
         let mut result = CommandResult {
+            pivot_table: pivot_table.map(|(sheet, at)| address::qualified(sheet, CellRange::cell(at))),
             added: outcome.added,
             chart: outcome.new_chart,
             sheet: new_sheet.map(|sheet| sheet.name().to_owned()),

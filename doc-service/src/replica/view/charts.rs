@@ -169,7 +169,11 @@ impl SentCharts {
 
 /// Returns true if a chart on the sheet may depend on any cell in the workbook.
 pub(super) fn may_depend_on_any_cell(sheet: &Sheet) -> bool {
-    sheet.charts().any(|(_, chart)| !chart.series.is_empty())
+    // A single cell may be the formula of a pivot table.
+    let is_cell = |range: rustidocs_sheet::CellRange| range.cell_count() == 1;
+    sheet.charts().any(|(_, chart)| {
+        !chart.series.is_empty() || chart.kind.plots_data() && chart.range(sheet).is_some_and(is_cell)
+    })
 }
 
 /// Returns true if a chart on the sheet plots one of these cells.

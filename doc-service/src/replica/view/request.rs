@@ -1,6 +1,6 @@
 //! Messages received from a web client. See [`super`] for the protocol.
 
-use rustidocs_editor::{Command, CommandRejection, Gesture, Index, Operation, RangeRef};
+use rustidocs_editor::{CellRef, Command, CommandRejection, Gesture, Index, Operation, RangeRef};
 use rustidocs_sheet::EditError;
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::data::search::SearchQuery;
@@ -98,6 +98,8 @@ pub enum TableQuery {
     Columns { sheet: String, range: RangeRef },
     /// The values in a filter column.
     Choices { sheet: String, col: Index },
+    /// The pivot table that a cell is part of.
+    Pivot { sheet: String, cell: CellRef },
     /// The cells with the longest text in each column from `col` to `last`.
     Longest {
         sheet: String,

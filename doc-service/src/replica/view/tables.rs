@@ -3,6 +3,7 @@
 use rustidocs_calc::Values;
 use rustidocs_calc::view::filter::{Choices, FilterView};
 use rustidocs_editor::SavedFilter;
+use rustidocs_editor::pivot::PivotForm;
 use rustidocs_sheet::{Condition, Sheet, Workbook};
 use serde::Serialize;
 
@@ -25,6 +26,8 @@ pub struct TableUpdate {
     pub columns: Option<Columns>,
     /// The reply to `choices`.
     pub choices: Option<FilterChoices>,
+    /// The reply to `pivot`, which is `null` if there is no such pivot table.
+    pub pivot: Option<Option<PivotForm>>,
     /// The reply to `longest`: each column's position and cells.
     pub longest: Option<Vec<(usize, Vec<CellView>)>>,
 }

@@ -229,6 +229,8 @@ pub struct ActiveCellContent {
     pub note: Option<String>,
     /// The cell's dropdown list.
     pub choices: Option<ValidationView>,
+    /// True if the cell is part of a pivot table.
+    pub in_pivot_table: Option<bool>,
 }
 
 /// A cell's dropdown list.
@@ -343,6 +345,7 @@ impl ActiveCellContent {
             text: workbook.input_text(sheet, *active),
             note: sheet.note(*active).and_then(|note| note.get(&user.name)).map(|text| text.to_string()),
             choices: values.dropdown(workbook, id, Position { row, col }).map(ValidationView::from_dropdown),
+            in_pivot_table: values.pivot_range(sheet, Position { row, col }).map(|_| true),
         })
     }
 }

@@ -97,6 +97,38 @@ fn agent_can_sort_and_add_a_chart() {
 }
 
 #[test]
+fn agent_can_add_a_pivot_table_and_read_it_after_an_edit() {
+    let agent = Agent(ServiceFixture::rustidocs());
+    let budget = agent.create_budget();
+    let rows = json!([{ "column": "Item", "sort_by_value": 0 }]);
+    let values = json!([{ "column": "Cost" }]);
+    let insert = json!({ "do": "insert_pivot_table", "range": "A1", "rows": rows, "values": values });
+    let cell = agent.edit(&budget, insert)["results"][0]["pivot_table"].take();
+    agent.edit(&budget, json!({ "do": "append_rows", "sheet": "Sheet1", "values": [["Oil", 7]] }));
+
+    let table = agent.call("describe_workbook", json!({ "document": budget }))["pivot_tables"][0].take();
+    assert_eq!([&table["cell"], &table["range"]], [&cell, &json!("Sheet2!A1:B6")]);
+    let read = agent.call("read_range", json!({ "document": budget, "range": table["range"] }));
+    let expected = json!([
+        ["Item", "Sum of Cost"],
+        ["Tea", 5],
+        ["Oil", 7],
+        ["Jam", 30],
+        ["Rent", 900],
+        ["Grand Total", 942]
+    ]);
+    assert_eq!(read["values"], expected);
+
+    // A document that embeds the sheet shows all of the pivot table.
+    let path = format!("/documents/{}/excerpts/Sheet2", budget.as_str().unwrap());
+    let excerpt = request(&agent.0.service, "GET", &path, None).json();
+    assert_eq!(
+        [&excerpt["rows"][5][1]["text"], &excerpt["rows"][5][1]["bold"]],
+        [&json!("942"), &json!(true)]
+    );
+}
+
+#[test]
 fn agent_can_add_a_row_resolve_a_thread_and_give_a_link() {
     let agent = Agent(ServiceFixture::rustidocs());
     for editor in ["tiptap", "blocknote", "lexical"] {
@@ -146,6 +178,9 @@ fn every_example_in_the_descriptions_works() {
             if line.contains("CHART_ID") {
                 let inserted = agent.edit(&document, json!({ "do": "insert_chart", "range": "A1" }));
                 line = line.replace("CHART_ID", inserted["results"][0]["chart"].as_str().unwrap());
+            }
+            if line.contains("change_pivot_table") {
+                agent.edit(&document, json!({ "do": "insert_pivot_table", "range": "A1" }));
             }
             if line.contains("RECORD_ID") {
                 let records = agent.call("list_records", json!({ "document": document, "table": "Sheet1" }));

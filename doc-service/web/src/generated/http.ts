@@ -5,6 +5,7 @@ export type AccessPreview = { changes_owner: boolean, gains: Array<MemberAccess>
 export type AccessRequest = { role: AccessRole }
 export type AccessRole = "read" | "comment" | "write" | "admin"
 export type ActionKind = "cut" | "sort" | "remove_records" | "move" | "insert" | "delete" | "merge" | "format" | "note" | "clear" | "formula" | "chart_or_rule" | "table" | "rename" | "undo" | "edit"
+export type Aggregate = "sum" | "count" | "count_numbers" | "count_unique" | "average" | "median" | "min" | "max" | "product" | "stdev" | "stdevp" | "var" | "varp"
 export type Align = "left" | "center" | "right"
 export type AnyCommand = Command | TextCommand
 export type AuditAction = "signed_in" | "sign_in_failed" | "signed_out" | "invited" | "changed_member" | "removed_member" | "shared" | "revoked_link" | "exported" | "deleted" | "restored" | "deleted_forever" | "opened" | "moved" | "requested_access" | "added_webhook" | "removed_webhook" | "denied" | "created_token" | "revoked_token" | "changed_link_policy" | "changed_group" | "admin_access" | "changed_folder" | "erased_member"
@@ -35,7 +36,7 @@ export type ColumnRef = string | { name: string }
   | { index: Index }
 export type Command = (Operation) & ({ sheet?: string })
 export type CommandEnvelope = { base?: string | null, commands: Array<AnyCommand>, idempotency_key?: string | null, if_match?: string | null, locale?: string | null }
-export type CommandResult = { added?: number | null, chart?: string | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, unlisted?: boolean | null }
+export type CommandResult = { added?: number | null, chart?: string | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, pivot_table?: string | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult>, revision: string }
 export type Comment = { author: Author, edited?: boolean, id: string, imported?: boolean, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: Timestamp }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }
@@ -61,6 +62,7 @@ export type CreateMemberRequest = { email?: string | null, name: string, program
 export type CreateWebhookRequest = { events?: Array<EventType> | null, filter?: WebhookFilter, url: string }
 export type CsvDialect = { decimal: string, encoding: string, separator: string }
 export type DataLayout = { header_col?: boolean, header_row?: boolean, series_in_rows?: boolean }
+export type DateGroup = "day" | "month" | "quarter" | "year" | "month_of_year" | "quarter_of_year"
 export type DeletedPart = "row" | "column" | "sheet"
 export type DeliveryFailure = { reason: string, time: Timestamp }
 export type Delta = { retain: number }
@@ -99,6 +101,7 @@ export type GranteeKind = "member" | "group" | "everyone" | "administrators" | "
 export type Group = { id: string, name: string, provider_group?: string | null }
 export type GroupChange = { name: string }
 export type GroupPage = { data: Array<Group>, next_cursor: string | null }
+export type Grouping = { by?: DateGroup | null, descending?: boolean, number_format?: string | null, order?: Array<string>, sort_by_value?: number | null }
 export type HistoryEntry = { authors: Array<Author>, name?: string | null, reason: HistoryReason, revision: string, time: Timestamp }
 export type HistoryEntryPage = { data: Array<HistoryEntry>, next_cursor: string | null }
 export type HistoryReason = "start" | "time" | "before_deletion" | "before_import" | "before_restore" | "named"
@@ -111,6 +114,7 @@ export type Index = string | number
 export type InheritedGrant = { folder?: string | null, grantee: GranteeKind, name: string, role: AccessRole }
 export type IssuedCredential = { address?: string | null, mailed: boolean, member: TeamMember, token?: string | null }
 export type IssuedPersonalToken = (PersonalToken) & ({ token: string })
+export type ItemFilter = { by?: DateGroup | null, exclude?: boolean, items?: Array<string> }
 export type LinkChange = { role: AccessRole }
 export type LinkList = (ShareLinkPage) & ({ has_hidden: boolean, policy: LinkRules })
 export type LinkRules = { allowed: boolean, max_days?: number | null }
@@ -172,8 +176,7 @@ export type Operation = { cell: CellRef, do: "type", text: string }
   | { columns?: Array<ColumnRef>, do: "remove_duplicates", header?: boolean | null, range: RangeRef }
   | { by?: Array<FilterBy>, do: "set_filter", range: RangeRef }
   | { do: "remove_filter" }
-  | { do: "insert_chart", kind?: ChartKind | null, more?: Array<RangeRef>, range: RangeRef, title?: string | null } | (ChartUpdate) & ({ chart: string }) & ({ do: "change_chart" }) | { chart: string, do: "delete_chart" }
-  | { conflicts: Array<string>, do: "resolve_conflicts", keep: ConflictSide }
+  | { do: "insert_chart", kind?: ChartKind | null, more?: Array<RangeRef>, range: RangeRef, title?: string | null } | (ChartUpdate) & ({ chart: string }) & ({ do: "change_chart" }) | { chart: string, do: "delete_chart" } | (PivotSettings) & ({ cell?: CellRef | null, range: RangeRef }) & ({ do: "insert_pivot_table" }) | (PivotSettings) & ({ cell: CellRef, source?: string | null }) & ({ do: "change_pivot_table" }) | { conflicts: Array<string>, do: "resolve_conflicts", keep: ConflictSide }
   | { do: "paste", html?: string | null, mode?: PasteMode, range: RangeRef, text: string }
   | { do: "paint_format", from: RangeRef, from_sheet?: string | null, range: RangeRef }
 export type Origin = "editor" | "http" | "mcp" | "socket" | "redis" | "set" | "suggestion" | "restore" | "revert" | "combined"
@@ -184,6 +187,12 @@ export type PasteMode = "all" | "values" | "formats" | "transposed"
 export type PasteResult = { markdown?: string | null, not_kept: Losses }
 export type PersonalToken = { documents: Array<string>, expires: Timestamp, id: string, name: string, role: AccessRole }
 export type PersonalTokenPage = { data: Array<PersonalToken>, next_cursor: string | null }
+export type PivotDescription = (PivotSettings) & ({ cell: string, range: string, source: string })
+export type PivotFilter = (ItemFilter) & ({ column: ColumnRef })
+export type PivotGroup = (Grouping) & ({ column: ColumnRef })
+export type PivotSettings = { columns?: Array<PivotGroup> | null, filters?: Array<PivotFilter> | null, rows?: Array<PivotGroup> | null, totals?: PivotTotals | null, values?: Array<PivotValue> | null }
+export type PivotTotals = { column?: boolean, row?: boolean, subtotals?: boolean }
+export type PivotValue = (Summarizing) & ({ column: ColumnRef })
 export type PlannedChange = { move_to: string }
   | { sharing: SharingChange }
 export type Preview = { form: CsvDialect, rows: Array<Array<string>> }
@@ -218,11 +227,13 @@ export type SheetChange = { hidden: boolean }
   | { iterates: boolean }
   | { page: PageSetup }
 export type SheetChanges = { columns: Array<string>, name: string, omitted: number, rows: Array<RowChanges> }
+export type ShowAs = "percent_of_total" | "percent_of_row" | "percent_of_column"
 export type SignIn = { invitation: string }
 export type SignInLinkRequest = { email: string }
 export type SignInMethods = { mail: boolean, oidc: boolean }
 export type SortBy = { column: ColumnRef, descending?: boolean }
 export type Stacking = "none" | "stacked" | "percent"
+export type Summarizing = { function?: Aggregate, name?: string | null, number_format?: string | null, show_as?: ShowAs | null }
 export type TableOutline = { calculated: Array<string>, columns: Array<string>, name: string, range: string }
 export type TableOutlinePage = { data: Array<TableOutline>, next_cursor: string | null }
 export type TableRecord = { fields: Record<string, CellValue>, id: string, row: number }
@@ -258,6 +269,6 @@ export type Webhook = { by_member?: string | null, events: Array<EventType>, fil
 export type WebhookFilter = { documents?: Array<string> | null, except_authors?: Array<string>, workspace?: string | null }
 export type WebhookStatus = (Webhook) & ({ last_failure?: DeliveryFailure | null, waiting: number })
 export type WebhookStatusPage = { data: Array<WebhookStatus>, next_cursor: string | null }
-export type WorkbookOutline = (TableOutlinePage) & ({ names: Record<string, string>, sheets: Array<string> })
+export type WorkbookOutline = (TableOutlinePage) & ({ names: Record<string, string>, pivot_tables: Array<PivotDescription>, sheets: Array<string> })
 export type WriteConflict = { base: string, current: string, line: number, written: string }
 export type WriteValuesRequest = { as?: Rendering | null, range?: string | null, raw?: boolean, values: Array<Array<CellValue>> }

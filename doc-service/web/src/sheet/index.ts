@@ -8,6 +8,7 @@
 // - `grid/`: draws the visible cells and selections, and handles navigation and the pointer.
 // - `formula/`: the cell editor, the formula bar, formula help and reference highlighting.
 // - `tools/`: the toolbar, the cell menu, the clipboard, search and printing.
+// - `panel/`: the side panel, which edits pivot tables and charts.
 // - `data/`: charts, sorting, filters, notes, comments, conflicts, names and conditional formats.
 
 import type { DocumentInfo } from '../api'

@@ -11,7 +11,7 @@ import { h } from '../ui/dom'
 import { menuButton } from '../ui/menu'
 import { Notice } from '../ui/notice'
 import { heldText, runInOrder } from '../ui/type-ahead'
-import { Charts, darkness } from './data/charts'
+import { Charts } from './data/charts'
 import { SheetConflicts } from './data/conflicts'
 import { nameBox } from './data/name-box'
 import { Tables } from './data/tables'
@@ -27,8 +27,9 @@ import { SheetKeyboard } from './keyboard'
 import { Model, type Selection } from './model'
 import { cellName } from './names'
 import { type CopiedValues, OfflineSheet } from './offline'
+import { SidePanel } from './panel/side-panel'
 import type { NoticeView } from './protocol'
-import { resetSummary, showUsers, summarize } from './status'
+import { noticeText, personRequest, resetSummary, showUsers, summarize } from './status'
 import { SheetConnection } from './sync/connection'
 import { CellLoader } from './sync/loader'
 import { isMoving, PendingRequests } from './sync/pending-requests'
@@ -123,6 +124,16 @@ export class SheetPage {
     resolve: (conflicts, keep) => this.inGrid(() => this.dispatch({ do: 'resolve_conflicts', conflicts, keep })),
   })
 
+  private readonly panel = new SidePanel({
+    model: this.model,
+    dispatch: command => this.dispatch(command),
+    ask: question => (this.connection.isOpen ? this.connection.request(question) : this.notify(messages.grid.notOffline)),
+    addSheet: (command, then) => this.addSheet(command, then),
+    whenLoaded: run => this.whenLoaded(run),
+    notify: this.notify,
+    focus: () => this.focus(),
+  })
+
   /** A token from the service that identifies the values currently displayed. */
   private seen: string | undefined
   private readonly tables: Tables
@@ -197,6 +208,7 @@ export class SheetPage {
     this.charts = new Charts(this.grid, this.model, {
       dispatch: command => this.dispatch(command),
       onEnter: () => this.editor.enter(),
+      edit: (chart, element) => void this.panel.openChart(chart, element),
     })
     // The editor goes on top of everything else.
     this.grid.sheet.append(this.editor.field)
@@ -218,6 +230,7 @@ export class SheetPage {
       cellTools: this.cellTools,
       copying: this.copying,
       charts: this.charts,
+      panel: this.panel,
       canWrite: () => this.canWrite,
       canComment: () => this.session.role !== 'read',
       dispatch: command => this.dispatch(command),
@@ -246,7 +259,7 @@ export class SheetPage {
     this.parts = [
       this.tools.element,
       h('div', { class: 'sheet-bar' }, this.nameBox, h('i', { class: 'fx' }), this.editor.bar, ...buttons),
-      this.grid.element,
+      h('div', { class: 'sheet-body' }, this.grid.element, this.panel.element),
       this.conflicts.element,
       this.tables.bar,
       this.tabs.element,
@@ -318,16 +331,7 @@ export class SheetPage {
   }
 
   private sendUser(): void {
-    const { name, color, device } = this.session
-    this.connection.request({
-      do: 'person',
-      name,
-      color,
-      device,
-      locale: navigator.language,
-      year: new Date().getFullYear(),
-      dark: darkness.matches,
-    })
+    this.connection.request(personRequest(this.session))
   }
 
   private receive(received: Update): void {
@@ -383,6 +387,7 @@ export class SheetPage {
     if (update.people !== undefined) showUsers(this.session, this.model)
     this.copying.applyUpdate(update)
     this.tables.applyUpdate(update)
+    this.panel.applyUpdate(update)
     update.notes?.forEach(note => this.onRejected(note))
     this.input.acknowledge(update.done ?? 0)
     if (update.sheets !== undefined || update.view !== undefined || update.write !== undefined) {
@@ -428,15 +433,9 @@ export class SheetPage {
   }
 
   private onRejected({ n, code, message: reason }: NoticeView): void {
-    if (code === 'extended')
-      return this.notify(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
-    if (code === 'removed')
-      return this.notify(
-        messages.tables.removed(Number(reason)),
-        n === this.lastCommand && reason !== '0' ? this.undoAction : undefined,
-      )
-    if (code === 'emptied') return this.notify(messages.formatting.emptied)
-    if (code === 'partial') return this.notify(messages.grid.partial)
+    const notice = noticeText(code, reason)
+    const canUndo = n === this.lastCommand && (code === 'extended' || (code === 'removed' && reason !== '0'))
+    if (notice !== undefined) return this.notify(notice, canUndo ? this.undoAction : undefined)
     const why = code === 'unlisted' ? messages.grid.unlisted : errorMessage({ code, detail: reason })
     const entered = code === 'unlisted' ? undefined : this.input.enteredBy(n)
     // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
@@ -487,12 +486,12 @@ export class SheetPage {
   }
 
   /** Adds a sheet and switches to it. */
-  private addSheet(command: Command = { do: 'add_sheet' }): void {
+  private addSheet(command: Command = { do: 'add_sheet' }, then = () => this.focus()): void {
     const before = new Set(this.model.tabs.map(({ id }) => id))
     if (!this.dispatch(command)) return
     this.answers.wait(() => {
       const added = this.model.tabs.find(({ id }) => !before.has(id))
-      if (added !== undefined) this.show(added.id, () => this.focus())
+      if (added !== undefined) this.show(added.id, then)
     })
   }
 

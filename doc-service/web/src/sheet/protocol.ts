@@ -4,7 +4,9 @@ export type ActionKind = "cut" | "sort" | "remove_records" | "move" | "insert" |
 
 export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, calculation: CalcStatus, };
 
-export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ValidationView, };
+export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ValidationView, in_pivot_table?: boolean, };
+
+export type Aggregate = "sum" | "count" | "count_numbers" | "count_unique" | "average" | "median" | "min" | "max" | "product" | "stdev" | "stdevp" | "var" | "varp";
 
 export type Align = "left" | "center" | "right";
 
@@ -102,6 +104,8 @@ export type Command = { sheet?: string, } & ({ "do": "type", cell: CellRef, text
   | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, kind?: ChartKind, title?: string, }
   | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, cell?: CellRef, size?: [number, number], stacking?: Stacking, options?: ChartOptions, }
   | { "do": "delete_chart", chart: string, }
+  | { "do": "insert_pivot_table", range: RangeRef, cell?: CellRef, rows?: Array<PivotGroup>, columns?: Array<PivotGroup>, values?: Array<PivotValue>, filters?: Array<PivotFilter>, totals?: PivotTotals, }
+  | { "do": "change_pivot_table", cell: CellRef, source?: string, rows?: Array<PivotGroup>, columns?: Array<PivotGroup>, values?: Array<PivotValue>, filters?: Array<PivotFilter>, totals?: PivotTotals, }
   | { "do": "resolve_conflicts", conflicts: Array<string>, keep: ConflictSide, }
   | { "do": "paste", range: RangeRef, text: string, html?: string, mode?: PasteMode, }
   | { "do": "paint_format", range: RangeRef, from: RangeRef, from_sheet?: string, });
@@ -122,6 +126,8 @@ export type Conflicts = { conflicts: Array<Conflict>, total: number, };
 export type DataBar = { from: number, to: number, color: string, };
 
 export type DataLayout = { header_row: boolean, header_col: boolean, series_in_rows: boolean, };
+
+export type DateGroup = "day" | "month" | "quarter" | "year" | "month_of_year" | "quarter_of_year";
 
 export type DeletedPart = "row" | "column" | "sheet";
 
@@ -169,6 +175,20 @@ export type PageSetup = { landscape: boolean, paper: number, fit: [number, numbe
 
 export type PasteMode = "all" | "values" | "formats" | "transposed";
 
+export type PivotDescription = { cell: string, range: string, source: string, rows?: Array<PivotGroup>, columns?: Array<PivotGroup>, values?: Array<PivotValue>, filters?: Array<PivotFilter>, totals?: PivotTotals, };
+
+export type PivotFilter = { column: ColumnRef, items: Array<string>, exclude: boolean, by?: DateGroup | null, };
+
+export type PivotForm = { cell: CellRef, table: PivotDescription, columns: Array<SourceColumn>, items: Array<[Array<PivotItem>, boolean]>, };
+
+export type PivotGroup = { column: ColumnRef, by?: DateGroup | null, descending: boolean, sort_by_value?: number | null, order: Array<string>, number_format?: string | null, };
+
+export type PivotItem = { value: string, label: string, is_included: boolean, };
+
+export type PivotTotals = { subtotals: boolean, row: boolean, column: boolean, };
+
+export type PivotValue = { column: ColumnRef, function: Aggregate, show_as?: ShowAs | null, name?: string | null, number_format?: string | null, };
+
 export type RangeRef = [CellRef, CellRef] | string;
 
 export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
@@ -187,13 +207,17 @@ export type SheetChange = { "hidden": boolean }
   | { "iterates": boolean }
   | { "page": PageSetup };
 
-export type SheetPart = { view: ViewportData, next?: number, sizes?: Sizes, used: [number, number], layout_id: number, seen: string, is_calculated: boolean, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+export type SheetPart = { view: ViewportData, next?: number, sizes?: Sizes, used: [number, number], layout_id: number, seen: string, is_calculated: boolean, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, pivot?: PivotForm | null, longest?: Array<[number, Array<CellView>]>, };
 
 export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
+
+export type ShowAs = "percent_of_total" | "percent_of_row" | "percent_of_column";
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
 export type SortBy = { column: ColumnRef, descending: boolean, };
+
+export type SourceColumn = { name: string, column: ColumnRef, function: Aggregate, has_dates: boolean, };
 
 export type Stacking = "none" | "stacked" | "percent";
 
@@ -207,6 +231,7 @@ export type Tab = { properties?: SheetProperties, id: string, name: string, };
 
 export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
   | { "what": "choices", sheet: string, col: Index, }
+  | { "what": "pivot", sheet: string, cell: CellRef, }
   | { "what": "longest", sheet: string, col: Index, last?: Index, };
 
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar";
@@ -235,6 +260,6 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, download?: SheetPart, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, download?: SheetPart, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, pivot?: PivotForm | null, longest?: Array<[number, Array<CellView>]>, };
 
 export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<CellView>, merges?: Array<[number, number, number, number]>, };

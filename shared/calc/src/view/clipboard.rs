@@ -140,7 +140,7 @@ pub fn to_html(sheet: &Sheet, range: CellRange, values: &Values) -> String {
         if first_col {
             out.push_str(if first_row { "<tr>" } else { "</tr><tr>" });
         }
-        let format = key.and_then(|key| sheet.effective_format(key));
+        let format = key.and_then(|key| values.number_format(sheet, key));
         let format = format.as_deref();
         let value = key.map_or(CalcValue::Nothing, |key| values.cell_value(sheet, key));
         let code = escape_html(&libreoffice_format(format.unwrap_or_default()));

@@ -37,7 +37,7 @@ pub fn csv_field(sheet: &Sheet, values: &Values, key: CellKey) -> String {
         Some(Cell::Text(text)) => csv::escape_formula(String::from(&**text)),
         _ => match values.cell_value(sheet, key) {
             CalcValue::Text(text) => csv::escape_formula(text),
-            other => other.to_text(sheet.effective_format(key).as_deref(), NumberOrigin::Computed),
+            other => other.to_text(values.number_format(sheet, key).as_deref(), NumberOrigin::Computed),
         },
     }
 }
@@ -70,7 +70,7 @@ pub fn workbook_to_csv(workbook: &Workbook, values: &Values) -> String {
 pub fn to_json(workbook: &Workbook, values: &Values) -> String {
     let value = |sheet: &Sheet, key: CellKey| {
         let value = values.formula_value(sheet.id(), key);
-        value.map(|value| value.to_json(sheet.effective_format(key).as_deref())).unwrap_or_default()
+        value.map(|value| value.to_json(values.number_format(sheet, key).as_deref())).unwrap_or_default()
     };
     json::write(workbook, |sheet| values.cells(sheet.id()).collect(), value)
 }

@@ -9,7 +9,7 @@ use crate::value::Values;
 impl Values {
     /// Returns a cell's value as JSON. Dates and errors are strings, and an empty cell is `null`.
     pub fn json(&self, sheet: &Sheet, key: CellKey) -> Value {
-        let format = sheet.effective_format(key);
+        let format = self.number_format(sheet, key);
         match sheet.cell(key) {
             Some(Cell::Number(number)) => plain::json(*number, format.as_deref(), NumberOrigin::Given),
             _ => self.cell_value(sheet, key).to_json(format.as_deref()),

@@ -6,7 +6,7 @@
 //! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, including for other apps.
 //! - `json_cells`: cells and their changes for API clients.
 //! - [`chart`]: chart rendering. [`print`]: printed pages. [`draw_ops`]: drawing primitives.
-//! - `text_layout`: text fitting.
+//! - `text_layout`: text fitting. [`pivot`]: the cells of pivot tables.
 //! - [`summary`]: selection totals. [`search`]: finds cells by displayed text.
 //! - [`validation`]: dropdown lists. [`explanation`]: the causes of errors.
 //! - `fit`: column autofit. [`region`]: the table around a cell.
@@ -23,6 +23,7 @@ pub mod export;
 pub mod filter;
 mod fit;
 mod json_cells;
+pub mod pivot;
 pub mod print;
 pub mod region;
 pub mod rendered;

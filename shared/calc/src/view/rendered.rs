@@ -85,7 +85,7 @@ impl Values {
         let (usual, value, borders) = (Style::default(), self.cell_value(sheet, key), borders(sheet, key)?);
         let own = sheet.style(key).unwrap_or(&usual);
         let (mut style, bar) = self.conditional_style(sheet, key, &value);
-        let format = style.number_format.take().map(Into::into).or_else(|| sheet.effective_format(key));
+        let format = style.number_format.take().map(Into::into).or_else(|| self.number_format(sheet, key));
         if let (CalcValue::Number(number), Some(code)) =
             (&value, format.as_deref().filter(|code| code.contains('[')))
         {
@@ -99,6 +99,11 @@ impl Values {
                 color: table.color.clone().filter(|_| style.fill.is_none() || own.color.is_some()),
                 ..table
             });
+        }
+        if let Some(mut pivot) = self.pivot_style(sheet, key) {
+            // The cell's own text color may be unreadable on the pivot table's fill.
+            pivot.fill.take_if(|_| style.color.is_some());
+            style.inherit_from(&pivot);
         }
         if value == CalcValue::Nothing && style.fill.is_none() && style.borders == Borders::default() {
             return None;

@@ -83,7 +83,7 @@ impl Values {
         if count == 0 {
             return None;
         }
-        let format = first.and_then(|key| sheet.effective_format(key)).map(|code| code.to_string());
+        let format = first.and_then(|key| self.number_format(sheet, key)).map(|code| code.to_string());
         Some(Summary { sum: (uncalculated == 0).then(|| sum(&numbers)), count, format })
     }
 

@@ -53,7 +53,7 @@ impl Values {
     /// Returns the toolbar state for the active cell.
     pub fn toolbar_state(&self, sheet: &Sheet, active: Position) -> ToolbarState {
         let Some(key) = sheet.key_at(active.row, active.col) else { return ToolbarState::default() };
-        let format = sheet.effective_format(key);
+        let format = self.number_format(sheet, key);
         let format = format.as_deref();
         let number = if let CalcValue::Number(number) = self.cell_value(sheet, key) { number } else { 0.0 };
         let style = sheet.style(key).cloned().unwrap_or_default();

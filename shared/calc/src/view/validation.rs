@@ -106,7 +106,7 @@ impl Values {
                 // The apostrophe keeps text such as 1/2 from becoming a date.
                 (Some(Cell::Formula(_)) | None, CalcValue::Text(text)) => format!("'{text}"),
                 (Some(Cell::Formula(_)) | None, value) => {
-                    match sheet.effective_format(key).filter(|code| NumberFormat::is_date_time(code)) {
+                    match self.number_format(sheet, key).filter(|code| NumberFormat::is_date_time(code)) {
                         Some(code) => value.to_text(Some(&code), NumberOrigin::Computed),
                         None => value.format_for_display(None, sheet.locale()),
                     }

@@ -109,8 +109,8 @@ impl Calculator {
             self.values = Values::default();
             self.has_new_values = true;
         }
-        for ComputedCell { sheet, row, col, value, explanation } in outcome.values {
-            let result = (value != CalcValue::Nothing).then_some(FormulaResult { value, explanation });
+        for ComputedCell { sheet, row, col, value, explanation, pivot } in outcome.values {
+            let result = (value != CalcValue::Nothing).then_some(FormulaResult { value, explanation, pivot });
             self.store((sheet, row, col), result);
         }
         if outcome.is_canceled {

@@ -1,7 +1,9 @@
 //! Executes a command: resolves its cells, checks permissions and limits, and makes the edit.
 //!
-//! This file maps each command to an action. `steps` implements the commands that take several steps.
+//! This file maps each command to an action. `steps` implements the commands that take several steps, and
+//! `pivot` those for pivot tables.
 
+mod pivot;
 mod steps;
 
 use rustidocs_calc::Values;
@@ -208,6 +210,14 @@ impl Execution<'_> {
                     check_color(color.as_deref())?;
                 }
                 SheetAction::ChangeSheet(change)
+            }
+
+            // Pivot tables
+            Operation::InsertPivotTable { range, cell, settings } => {
+                return self.insert_pivot_table(&range, cell.as_ref(), settings);
+            }
+            Operation::ChangePivotTable { cell, source, settings } => {
+                return self.change_pivot_table(&cell, source.as_deref(), settings);
             }
 
             // Charts

@@ -24,7 +24,7 @@ const FITTED_WIDTH_MIN: f64 = 24.0;
 const FITTED_WIDTH_MAX: f64 = 1_000.0;
 
 impl Execution<'_> {
-    fn scope(&self) -> Result<SheetScope<'_>, CommandRejection> {
+    pub(super) fn scope(&self) -> Result<SheetScope<'_>, CommandRejection> {
         SheetScope::new(self.document.workbook(), &self.sheet)
     }
 
@@ -375,7 +375,17 @@ impl Execution<'_> {
         }
         let before: Vec<String> = self.scope()?.sheet.charts().map(|(id, _)| id.to_owned()).collect();
         let shown = self.values.as_constants(self.scope()?.sheet);
-        let mut outcome = CommandOutcome::from(self.document.insert_chart(&shown, ranges)?);
+        let pivot_table = match ranges {
+            [selected] => self
+                .values
+                .pivot_range(self.scope()?.sheet, selected.top_left())
+                .filter(|table| selected.cell_count() == 1 || table == selected),
+            _ => None,
+        };
+        let mut outcome = CommandOutcome::from(match pivot_table {
+            Some(table) => self.document.insert_pivot_chart(&shown, table)?,
+            None => self.document.insert_chart(&shown, ranges)?,
+        });
         let charts = self.scope()?.sheet.charts();
         outcome.new_chart = charts.map(|(id, _)| id.to_owned()).find(|id| !before.contains(id));
 

@@ -114,6 +114,7 @@ fn summary() -> Value {
     json!([
         {"do": "define_name", "name": "Prices", "formula": "=Sheet1!$D$2:$D$6"},
         {"do": "insert_chart", "range": "A1:D6", "kind": "column"},
+        {"do": "insert_pivot_table", "range": "A1:D6", "cell": "Summary!D2", "rows": [{"column": "B"}]},
         {"do": "set_values", "sheet": "Summary", "range": "A1", "values": [
             ["In the north", "=SUMIF(Sheet1!B2:B6,\"north\",Sheet1!D2:D6)"],
             ["Everywhere", "=SUM(Prices)"],

@@ -24,11 +24,13 @@ pub(super) struct ChartData {
     arrays: ArrayFormulas,
     /// The number format of each column.
     formats: Vec<String>,
+    /// The cells that each list of values was copied from, by the reference to the copy.
+    pub(super) copies: BTreeMap<String, (String, CellRange)>,
 }
 
 impl ChartData {
     pub(super) fn new(sheet: ImportedSheet) -> ChartData {
-        ChartData { sheet, arrays: ArrayFormulas::default(), formats: Vec::new() }
+        ChartData { sheet, arrays: ArrayFormulas::default(), formats: Vec::new(), copies: BTreeMap::new() }
     }
 
     /// Returns the references for a series' values or categories, or `None` if they are unknown.
@@ -68,7 +70,9 @@ impl ChartData {
         }));
         self.formats.push(list.joined_text("formatCode"));
         if !is_name {
-            return Some(join_references(&[(self.sheet.name.clone(), range)]));
+            let copy = join_references(&[(self.sheet.name.clone(), range)]);
+            self.copies.extend(ranges.into_iter().next().map(|original| (copy.clone(), original)));
+            return Some(copy);
         }
         // The name's range may grow.
         self.arrays.add(range, false).ok()?;

@@ -11,7 +11,7 @@
 //!   styles.
 //! - `charts`, `chart_export`: charts. `chart_data`: their series' cells. `external`: links to other files.
 //! - `drawings` (images, text boxes), `tables`, `filters`, `settings` (sheet settings, links),
-//!   `rules` (conditional formats) and `validations` (drop-downs): import and export.
+//!   `pivot` (pivot tables), `rules` (conditional formats) and `validations` (drop-downs): import and export.
 //! - `unrecognized`: reports everything else.
 
 mod address;
@@ -25,7 +25,9 @@ mod filters;
 pub(crate) mod formula;
 mod layout;
 mod notes;
+mod pivot;
 mod read;
+mod rewrite;
 mod rules;
 pub(crate) mod scope;
 mod settings;

@@ -19,7 +19,9 @@ use super::layout::{self, WorksheetLayout};
 use super::scope::WorkbookScope;
 use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, drawings, external, formula, notes, rules, settings, styles, tables, validations};
+use super::{
+    DIGIT_PIXELS, drawings, external, formula, notes, pivot, rules, settings, styles, tables, validations,
+};
 use crate::cached_values::{mark_formula_lost, replace_with_value};
 use crate::losses::{LossKind, Losses};
 use crate::package::{Package, corrupt_file_error, flag, number};
@@ -29,11 +31,8 @@ use crate::{FileError, date_time};
 const DAYS_UNTIL_1904: f64 = 1_462.0;
 
 /// Unsupported parts, by path prefix.
-const LOST_PARTS: [(&str, LossKind); 3] = [
-    ("xl/richData/richValueRel.xml", LossKind::Pictures),
-    ("xl/pivotTables/pivotTable", LossKind::PivotTables),
-    ("xl/vbaProject", LossKind::Macros),
-];
+const LOST_PARTS: [(&str, LossKind); 2] =
+    [("xl/richData/richValueRel.xml", LossKind::Pictures), ("xl/vbaProject", LossKind::Macros)];
 
 /// Reads an xlsx file.
 pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
@@ -59,6 +58,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
     }
     let mut scope = WorkbookScope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
+    let parts = Vec::from_iter(known.iter().map(|sheet| sheet.name.clone()).zip(main.sheets.clone()));
     let mut chart_data = ChartData::new(scope.hidden_sheet("Chart data"));
     for (place, (sheet, part)) in known.into_iter().zip(main.sheets).enumerate() {
         let hidden = sheet.visible != SheetVisible::Visible;
@@ -169,6 +169,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     losses.add(LossKind::Names, others);
     let (has_values, ranges) = (book.has_cached_values(), formula::range_names(&names));
     let mut linked = external::read(&mut package, &main.links, &mut scope);
+    let copies = std::mem::take(&mut chart_data.copies);
     all_arrays.extend(chart_data.add_to(&mut book).map(|arrays| (usize::MAX, arrays)));
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
@@ -216,6 +217,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     losses.add(LossKind::ExternalLinks, linked.len());
     book.sheets.extend(linked);
     book.names = names;
+    let pivots = pivot::read_definitions(&mut package, &parts, &book)?;
+    let live = pivot::make_live(&mut book, &pivots, &copies);
+    losses.add(LossKind::PivotTables, package.count("xl/pivotTables/pivotTable").saturating_sub(live));
     losses.add_if(LossKind::SheetRanges, scope.has_sheet_ranges.get());
     Ok((book, losses))
 }

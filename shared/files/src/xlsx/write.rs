@@ -1,7 +1,6 @@
 //! Writes xlsx files.
 
 use std::collections::{BTreeMap, HashMap};
-use std::io::{Cursor, Read, Write};
 
 use rust_xlsxwriter::utility::quote_sheet_name;
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Formula, Note, Worksheet, XlsxError};
@@ -14,11 +13,11 @@ use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::structured;
 use rustidocs_sheet::{Axis, CellInput, CellRange, Position, Sheet, SheetId, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
-use zip::write::SimpleFileOptions;
-use zip::{ZipArchive, ZipWriter};
 
 use super::address::corners;
 use super::excel_dialect::DefinedNames;
+use super::pivot::PivotExport;
+use super::rewrite::rewrite_parts;
 use super::{
     DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, excel_dialect, filters, formula, rules,
     settings, styles, tables, validations,
@@ -68,6 +67,7 @@ pub(crate) fn write(
     for (sheet, arrays) in book.sheets.iter_mut().zip(arrays) {
         sheet.arrays = arrays;
     }
+    let mut pivots = PivotExport::prepare(&mut book, workbook, values, &mut losses);
     let formats: Vec<Format> = book.styles.iter().map(styles::write).collect();
     let mut ranges = formula::range_names(&book.names);
     ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
@@ -131,7 +131,8 @@ pub(crate) fn write(
             }
         }
     }
-    let bytes = file.save_to_buffer().map_err(corrupt_file_error)?;
+    pivots.add_placeholders(file.worksheets_mut(), &mut losses);
+    let bytes = pivots.finish(file.save_to_buffer().map_err(corrupt_file_error)?)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");
     let bytes = if has_marks { replace_in_parts(&bytes, marks)? } else { bytes };
     // `rust_xlsxwriter` has no setting for iterative calculation.
@@ -430,23 +431,5 @@ pub(crate) fn replace_in_parts(
     file: &[u8],
     (parts, old, new): (&str, &str, &str),
 ) -> Result<Vec<u8>, FileError> {
-    let mut from = ZipArchive::new(Cursor::new(file)).map_err(corrupt_file_error)?;
-    let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
-    for at in 0..from.len() {
-        let part = from.by_index_raw(at).map_err(corrupt_file_error)?;
-        let name = part.name().map_err(corrupt_file_error)?.into_owned();
-        if !name.starts_with(parts) {
-            to.raw_copy_file(part).map_err(corrupt_file_error)?;
-            continue;
-        }
-        drop(part);
-        let mut xml = String::new();
-        from.by_index(at)
-            .map_err(corrupt_file_error)?
-            .read_to_string(&mut xml)
-            .map_err(corrupt_file_error)?;
-        to.start_file(name, SimpleFileOptions::default()).map_err(corrupt_file_error)?;
-        to.write_all(xml.replace(old, new).as_bytes()).map_err(corrupt_file_error)?;
-    }
-    Ok(to.finish().map_err(corrupt_file_error)?.into_inner())
+    rewrite_parts(file, parts, |_, xml| xml.replace(old, new))
 }

@@ -38,7 +38,7 @@ use crate::grid::{Address, Area, Grid};
 use crate::ironcalc::Library;
 use crate::settings::{Environment, Settings};
 use crate::syntax::{Compiler, Expr, Formula};
-use crate::value::{Error, Value};
+use crate::value::{Error, PivotLayout, Value};
 use budget::{Budget, Usage};
 pub use explanation::Explanation;
 use graph::Graph;
@@ -112,6 +112,8 @@ struct FormulaCell {
     is_excluded: bool,
     /// True if the cell is listed in [`Engine::evaluated`].
     is_unreported: bool,
+    /// The structure of the spilled result, if it is a pivot table.
+    pivot: Option<Arc<PivotLayout>>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -176,6 +178,7 @@ impl Engine {
             usage: Usage::default(),
             is_excluded,
             is_unreported: false,
+            pivot: None,
         };
         self.formulas.insert(at, cell);
     }

@@ -1,6 +1,7 @@
 //! Stores an array in the cells below and to the right of its formula.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use shared::limits::{CALCULATED_BYTES_MAX, SHEET_CELLS_MAX};
 
@@ -10,7 +11,7 @@ use super::{Engine, State};
 use crate::eval::{Operand, Outcome};
 use crate::grid::{Address, Area};
 use crate::limits::STEPS_PER_READ;
-use crate::value::{Array, Cause, Error, Value};
+use crate::value::{Array, Cause, Error, PivotLayout, Value};
 
 /// The arrays of unknown size whose formulas are in one column.
 #[derive(Default)]
@@ -25,6 +26,25 @@ impl Engine {
     /// Returns the cells that a formula's array occupies, or `None` if it does not spill.
     pub(crate) fn spill(&self, at: Address) -> Option<Area> {
         self.spills.get(&at).copied()
+    }
+
+    /// Returns the structure of the pivot table that a formula has spilled.
+    pub(super) fn pivot_layout(&self, at: Address) -> Option<&Arc<PivotLayout>> {
+        self.formulas.get(&at)?.pivot.as_ref().filter(|_| self.spills.contains_key(&at))
+    }
+
+    /// Finds the pivot table that a cell is part of, and makes the running formula depend on it.
+    pub(crate) fn read_pivot_table(&mut self, cell: Address) -> Outcome<(Area, Arc<PivotLayout>)> {
+        self.read(cell.into())?;
+        let area = match self.spill(cell) {
+            Some(area) => Some(area),
+            None => {
+                self.frame.charge(self.spills.len())?;
+                self.spills.values().copied().find(|area| area.intersection(cell.into()).is_some())
+            }
+        };
+        let found = area.and_then(|area| Some((area, self.pivot_layout(area.first())?.clone())));
+        Ok(found.ok_or(Error::REFERENCE.because(Cause::NoPivotTable))?)
     }
 
     /// Returns the cells that a formula's result occupies.
@@ -79,6 +99,9 @@ impl Engine {
             self.grid.set(cell, with_origin(shown(array.nth(position)), cell));
         }
         self.spills.insert(at, area);
+        if let Some(cell) = self.formulas.get_mut(&at) {
+            cell.pivot.clone_from(&array.pivot);
+        }
         self.watch(area);
         Ok(Usage { steps: 0, text_bytes: text_bytes as u64, spilled_cells: cells as u64 })
     }

@@ -14,10 +14,10 @@ use crate::grid::{Address, Area, Grid};
 use crate::ironcalc::Library;
 use crate::settings::{Environment, Settings};
 use crate::syntax::{Compiler, Expr};
-use crate::value::Value;
+use crate::value::{PivotCell, Value};
 
 /// A cell whose calculated value may have changed.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Change<'a> {
     /// The cell.
     pub at: Address,
@@ -25,6 +25,8 @@ pub struct Change<'a> {
     pub value: &'a Value,
     /// The reason for an error, or a hint.
     pub explanation: Option<Explanation>,
+    /// The cell's place in a pivot table.
+    pub pivot: Option<PivotCell>,
 }
 
 /// A calculation that ended early. The values are not reliable until another one finishes.
@@ -172,13 +174,20 @@ impl Engine {
 
         let engine = &*self;
         let vacated = vacated.into_iter().filter(move |area| engine.spill(area.first()) != Some(*area));
-        let cleared =
-            vacated.flat_map(Area::cells).map(|at| Change { at, value: &Value::Empty, explanation: None });
+        let cleared = vacated.flat_map(Area::cells).map(|at| Change {
+            at,
+            value: &Value::Empty,
+            explanation: None,
+            pivot: None,
+        });
         let filled = evaluated.into_iter().flat_map(move |first| {
             let formula = engine.formula(first);
+            let layout = engine.pivot_layout(first);
             engine.result_area(first).cells().map(move |at| {
                 let value = engine.value(at);
-                Change { at, value, explanation: Explanation::of(value, at, formula) }
+                let row = (at.row - first.row) as usize;
+                let pivot = layout.map(|layout| layout.cell(row, (at.col - first.col) as usize));
+                Change { at, value, explanation: Explanation::of(value, at, formula), pivot }
             })
         });
         cleared.chain(filled)

@@ -29,6 +29,7 @@ use std::sync::LazyLock;
 use foldhash::HashMap;
 
 pub(crate) use definition::Body;
+pub use grouping::is_pivot_item;
 
 use crate::syntax::Signature;
 use crate::value::FunctionId;

@@ -316,13 +316,14 @@ impl Parser<'_> {
 }
 
 /// Extends the range in `INDEX(B2:B,n)`, `OFFSET(B2:B,0,n)` and `SUMIF(B2:B,"",C2)` to the end of the sheet.
-/// These functions reach cells that the last value in column B says nothing about.
+/// These functions reach cells that the last value in column B says nothing about, and so does `PIVOTTABLE`.
 fn allow_rows_below_data(function: &str, args: &mut [Expr]) {
     let [Expr::Reference(area), others @ ..] = args else { return };
     let reaches_further = match (function, others) {
         ("index", [number, ..]) | ("offset", [_, number, ..]) => {
             !matches!(number, Expr::Missing | Expr::Constant(Value::Number(0.0)))
         }
+        ("pivottable", _) => true,
         ("sumif" | "averageif", [_, Expr::Reference(values)]) => !values.is_open_ended(),
         _ => false,
     };

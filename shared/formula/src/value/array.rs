@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 
-use super::{Compact, Error, Key, Sparse, Value};
+use super::{Compact, Error, Key, PivotLayout, Sparse, Value};
 
 /// The number of searches after which an array gets an index.
 const SEARCHES_BEFORE_INDEXING: usize = 8;
@@ -100,6 +100,8 @@ pub(crate) struct Array {
     pub(crate) bytes: usize,
     /// The numbers in ascending order, once a function has needed them.
     pub(crate) sorted_numbers: OnceLock<Arc<Array>>,
+    /// The meaning of the rows and columns, if the array is a pivot table.
+    pub(crate) pivot: Option<Arc<PivotLayout>>,
     /// The stored rows, one after another. A compact array has them only once a function has needed them.
     elements: OnceLock<Vec<Value>>,
     compact: Option<Compact>,
@@ -127,6 +129,7 @@ impl Array {
             shape,
             bytes,
             sorted_numbers: OnceLock::new(),
+            pivot: None,
             elements: OnceLock::new(),
             compact: None,
             contents: OnceLock::new(),

@@ -37,6 +37,9 @@ pub(crate) enum Cause {
     SecondFilterCondition,
     OmittedResult,
     IgnoredGroup,
+    PivotSource,
+    NoPivotTable,
+    NoPivotResult,
     ArgumentCount(FunctionId),
     InvalidArgument(FunctionId),
     ArgumentOutOfRange(FunctionId),
@@ -109,6 +112,9 @@ impl Cause {
             Cause::IgnoredGroup => {
                 msgid("REGEXEXTRACT returns the whole match. For its groups, add the argument 2")
             }
+            Cause::PivotSource => msgid("A column of the pivot table’s data was deleted or moved away"),
+            Cause::NoPivotTable => msgid("The cell isn’t part of a pivot table"),
+            Cause::NoPivotResult => msgid("The pivot table doesn’t show this result"),
             Cause::ArgumentCount(_) => msgid("Wrong number of arguments for {function}"),
             Cause::InvalidArgument(_) => msgid("An argument of {function} is invalid"),
             Cause::ArgumentOutOfRange(_) => msgid("{function} has no result for these numbers"),

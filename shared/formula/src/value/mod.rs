@@ -8,6 +8,7 @@ mod comparison;
 mod error;
 pub(crate) mod number;
 mod pattern;
+mod pivot;
 mod summary;
 
 use std::sync::Arc;
@@ -20,6 +21,8 @@ pub(crate) use comparison::{Comparison, Key, compare, fold_case, fold_char};
 pub use error::Error;
 pub(crate) use error::{ErrorKind, Origin};
 pub(crate) use pattern::Pattern;
+pub(crate) use pivot::{AxisLayout, FieldLayout, PivotLayout};
+pub use pivot::{PivotCell, PivotLine};
 pub(crate) use summary::{Summary, Total};
 
 use crate::limits::TEXT_BYTES_PER_STEP;

@@ -71,7 +71,7 @@ impl Sheet {
     pub(crate) fn calculate(&mut self) -> usize {
         self.engine.calculate(ENVIRONMENT);
         let mut count = 0;
-        for Change { at, value, explanation } in self.engine.take_changes() {
+        for Change { at, value, explanation, .. } in self.engine.take_changes() {
             self.explanations.insert(at, explanation);
             match value {
                 Value::Empty => self.reported.remove(&at),

@@ -1,7 +1,7 @@
 //! Tools for working with sheet data.
 //!
 //! - [`table`]: ranges with named columns. `totals`: total rows. `auto_sum`: AutoSum.
-//! - [`filter`]: row filters.
+//! - [`filter`]: row filters. [`pivot`]: the definitions of pivot tables.
 //! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.
 //! - [`list_source`]: the cells that supply a drop-down list's items.
 //! - [`search`]: find and replace. `series`: autofill. `lists`: detects tables in plain cells.
@@ -14,6 +14,7 @@ pub mod list_source;
 mod lists;
 pub mod names;
 pub mod notes;
+pub mod pivot;
 pub mod search;
 pub(crate) mod series;
 pub mod table;

@@ -149,7 +149,7 @@ impl UndoStacks {
         self.record(path, keys.map(|key| (key, Some(Any::Bool(true)))));
     }
 
-    /// Records that the current undo step duplicated a sheet. Like a move, this cannot be partially undone.
+    /// Records that the current undo step added a sheet with content. It cannot be partially undone.
     pub(crate) fn record_copy(&mut self, checksum: u64) {
         (self.open.moves, self.open.checksum) = (true, checksum);
     }

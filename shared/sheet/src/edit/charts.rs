@@ -83,6 +83,20 @@ impl SheetDocument {
         self.add_chart(shown.id(), chart)
     }
 
+    /// Inserts a chart that follows the pivot table in these cells.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::insert_chart`].
+    pub fn insert_pivot_chart(&mut self, shown: &Sheet, table: CellRange) -> Result<SheetEdit, EditError> {
+        let chart = ChartChange {
+            kind: Some(ChartKind::Column),
+            data: Some(CellRange::cell(table.top_left())),
+            ..new_chart(shown, table)
+        };
+        self.add_chart(shown.id(), chart)
+    }
+
     /// Adds a chart with these properties.
     pub(super) fn add_chart(&mut self, sheet: &str, chart: ChartChange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;

@@ -17,6 +17,7 @@ use super::dimensions::order_array;
 use super::import::Entries;
 use super::undo::content_checksum;
 use super::{Axis, EditError};
+use crate::action::SheetAction;
 use crate::conflict::StepKind;
 use crate::document::read;
 use crate::formula::names::replace_names;
@@ -130,6 +131,23 @@ impl SheetDocument {
         self.write_map(&mut edit, &[NOTES], notes)?;
         self.undo_stacks.lock().record_copy(content_checksum(&self.workbook, self.sheet(&id)?));
         Ok((id, edit))
+    }
+
+    /// Appends a sheet and performs actions on it, all as one undo step.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`SheetDocument::add_sheet`], or if an action is rejected.
+    pub fn add_sheet_with(&mut self, actions: &[SheetAction]) -> Result<(SheetId, SheetEdit), EditError> {
+        self.as_one_step(|document| {
+            let (id, mut edit) = document.add_sheet(None)?;
+            for action in actions {
+                edit.extend(document.apply_action(&id, action)?);
+            }
+            let checksum = content_checksum(&document.workbook, document.sheet(&id)?);
+            document.undo_stacks.lock().record_copy(checksum);
+            Ok((id, edit))
+        })
     }
 
     /// Returns the plain values in the shared map at `path`, sorted by key.

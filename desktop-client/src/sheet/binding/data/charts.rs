@@ -11,21 +11,24 @@ use gtk::{gio, glib};
 use relm4::{adw, gtk};
 use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_editor::{ChartUpdate, Operation};
-use rustidocs_sheet::{CellRange, Chart};
+use rustidocs_sheet::Chart;
 
 use crate::i18n::{msgid, tr, trn};
 use crate::session::error_message::error_message;
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::Binding;
-use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartContent, ChartEvent, ChartView};
 use crate::sheet::selection::{Position, Selection};
+use crate::sheet::side_panel::chart_editor::kind_name;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::pixels::Pixels;
 use crate::ui::{controls, weak};
 
 /// How long changes are batched before the charts are redrawn.
 const DRAW_WAIT: Duration = Duration::from_millis(50);
+
+/// How long the grid takes to get its new size.
+const RESIZE_WAIT: Duration = Duration::from_millis(100);
 
 /// Name of the menu's action group.
 const GROUP: &str = "chart";
@@ -157,8 +160,7 @@ impl Binding {
             let new = shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
             drop(shown);
             if let Some(view) = new {
-                binding.parts.grid.reveal(view.bottom_right_cell(&binding.parts.grid));
-                binding.parts.grid.reveal(view.top_left_cell());
+                binding.reveal_chart(&view);
                 view.grab_focus();
             }
         });
@@ -172,6 +174,24 @@ impl Binding {
         }
     }
 
+    /// Scrolls a chart into view once the grid has made room for the side panel.
+    pub(crate) fn reveal_chart_beside_panel(self: &Rc<Self>, id: &str) {
+        let Some(view) = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone()) else { return };
+        let reveal = weak::callback(self, move |binding| binding.reveal_chart(&view));
+        glib::timeout_add_local_once(RESIZE_WAIT, reveal);
+    }
+
+    fn reveal_chart(&self, view: &ChartView) {
+        self.parts.grid.reveal(view.bottom_right_cell(&self.parts.grid));
+        self.parts.grid.reveal(view.top_left_cell());
+    }
+
+    /// Focuses a chart. Returns false if it is not on the current sheet.
+    pub(crate) fn focus_chart(&self, id: &str) -> bool {
+        let view = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone());
+        view.is_some_and(|view| view.grab_focus())
+    }
+
     /// Returns true if the current sheet has a chart.
     pub(crate) fn has_charts(&self) -> bool {
         !self.charts.shown.borrow().is_empty()
@@ -181,9 +201,9 @@ impl Binding {
         let known = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone());
         let chart = self.with_sheet(|_, sheet| {
             let chart = sheet.chart(id)?;
-            Some((chart.clone(), chart.range(sheet), chart.anchor_position(sheet)))
+            Some((chart.clone(), chart.anchor_position(sheet)))
         });
-        let (Some(view), Some((chart, range, at))) = (known, chart.flatten()) else { return };
+        let (Some(view), Some((chart, at))) = (known, chart.flatten()) else { return };
         match event {
             ChartEvent::Focused => {
                 self.end_typing();
@@ -210,7 +230,7 @@ impl Binding {
                 let size = Some([(width + across) as u32, (height + down) as u32]);
                 self.change_chart(id, ChartUpdate { size, ..ChartUpdate::default() });
             }
-            ChartEvent::Edit => self.open_chart_dialog(id, &chart, range),
+            ChartEvent::Edit => self.edit_chart(id),
             ChartEvent::Delete => self.run(Operation::DeleteChart { chart: id.to_owned() }),
             ChartEvent::Menu(x, y) => self.open_chart_menu(&view, id, (x, y)),
             ChartEvent::Leave => self.focus(),
@@ -223,15 +243,6 @@ impl Binding {
         if change != ChartUpdate::default() {
             self.run(Operation::ChangeChart { chart: id.to_owned(), change });
         }
-    }
-
-    fn open_chart_dialog(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
-        let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
-        let Some(window) = window.filter(|_| self.editable.get()) else { return };
-        let plot = self.with_sheet(|workbook, sheet| self.values.borrow().plot(workbook, sheet, chart).ok());
-        let id = id.to_owned();
-        let apply = weak::handler(self, move |binding, change| binding.change_chart(&id, change));
-        chart_dialog::show_dialog(&window, (chart, &plot.flatten().unwrap_or_default()), range, apply);
     }
 
     fn open_chart_menu(self: &Rc<Self>, view: &ChartView, id: &str, (x, y): (f64, f64)) {

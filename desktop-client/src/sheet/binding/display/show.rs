@@ -120,6 +120,7 @@ impl Binding {
         self.show_notes();
         self.show_comments();
         self.show_charts();
+        self.update_panel();
         self.update_accessible_description();
         self.update_toolbar();
         (self.report)(BindingEvent::Changed);

@@ -3,6 +3,7 @@
 use rustidocs_calc::Values;
 use rustidocs_calc::view::region::Region;
 use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_editor::pivot::PivotForm;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Command, CommandRejection, Draft, Gesture, Operation};
@@ -183,6 +184,11 @@ fn table_query(
                 condition,
                 own,
             ));
+        }
+        TableQuery::Pivot { sheet, cell } => {
+            let scope = SheetScope::new(workbook, &sheet).ok();
+            let form = scope.and_then(|scope| PivotForm::new(scope, values, scope.cell(&cell).ok()?));
+            table_update.pivot = Some(form);
         }
         TableQuery::Longest { sheet, col, last } => {
             let scope = SheetScope::new(workbook, &sheet)?;

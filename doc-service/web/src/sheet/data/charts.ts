@@ -4,14 +4,12 @@
 import { CHART_PIXELS_MAX, CHART_PIXELS_MIN } from '../../generated/constants'
 import { messages } from '../../messages'
 import { errorMessage } from '../../messages/errors'
-import { openDialog } from '../../ui/dialog'
 import { h, setAttribute, setText } from '../../ui/dom'
 import { type MenuItem, menuButton, openMenu } from '../../ui/menu'
 import type { Axis } from '../grid/axis'
 import { type Grid, HEAD } from '../grid/grid'
 import type { Model } from '../model'
-import { parseCellName, rangeName } from '../names'
-import type { ChartDescriptor, ChartKind, ChartOptions, DataLayout } from '../protocol'
+import type { ChartDescriptor } from '../protocol'
 import type { CellPosition, ChartChange, Command } from '../sync/requests'
 
 /** Minimum drag distance to move a chart, in pixels. */
@@ -23,7 +21,7 @@ const SIZE_STEP = 20
 const WAYS: Record<string, CellPosition> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
 
 /** True for images and text boxes, which plot no cells and can be small. */
-const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
+export const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
 const minSize = ({ chart }: RenderedChart): number => (isBare(chart.kind) ? 8 : CHART_PIXELS_MIN)
 
 interface Handlers {
@@ -31,6 +29,8 @@ interface Handlers {
   dispatch: (command: Command) => boolean
   /** Called when focus moves from the cells to a chart. */
   onEnter: () => void
+  /** Opens a chart's settings. */
+  edit: (chart: ChartDescriptor, element: HTMLElement) => void
 }
 
 interface RenderedChart {
@@ -333,120 +333,10 @@ export class Charts {
     event.preventDefault()
   }
 
-  /** Prompts for the chart's settings. Sends only what changed. */
   private edit(id: string): void {
-    const chart = this.drawn.get(id)?.chart
-    if (chart === undefined || !this.canWrite) return
-    if (isBare(chart.kind)) {
-      const field = h('textarea', { rows: 6, autofocus: true }, chart.title)
-      const run = async (): Promise<void> => this.change(id, { title: field.value })
-      openDialog(messages.chart.kinds[chart.kind], [h('label', { class: 'field' }, messages.chart.title, field)], {
-        label: messages.grid.apply,
-        run,
-      })
-      return
-    }
-    const text = (label: string, value: string): [HTMLElement, HTMLInputElement] => {
-      const input = h('input', { type: 'text', value, autocomplete: 'off', maxlength: 200 })
-      return [h('label', { class: 'field' }, label, input), input]
-    }
-    const check = (label: string, isOn: boolean): [HTMLElement, HTMLInputElement] => {
-      const input = h('input', { type: 'checkbox', checked: isOn })
-      return [h('label', { class: 'check' }, input, label), input]
-    }
-    const kinds = Object.entries(messages.chart.kinds)
-      .filter(([kind]) => !isBare(kind))
-      .map(([kind, label]) => h('option', { value: kind, selected: kind === chart.kind }, label))
-    const kind = h('select', {}, ...kinds)
-    const cells = chart.range === undefined ? '' : rangeName(chart.range)
-    const [titleField, title] = text(messages.chart.title, chart.title)
-    title.autofocus = true
-    const [cellsField, range] = text(messages.chart.cells, cells)
-    const [rowField, row] = check(messages.chart.headerRow, chart.layout.header_row)
-    const [colField, col] = check(messages.chart.headerCol, chart.layout.header_col)
-    const [seriesField, series] = check(messages.chart.seriesInRows, chart.layout.series_in_rows)
-    const [stackedField, stacked] = check(messages.chart.stacked, chart.stacking !== 'none')
-    const customized: ChartChange = {}
-    const run = async (): Promise<void> => {
-      const change = { ...customized }
-      if (stacked.checked !== (chart.stacking !== 'none')) change.stacking = stacked.checked ? 'stacked' : 'none'
-      const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
-      if (kind.value !== chart.kind) change.kind = kind.value as ChartKind
-      if (title.value.trim() !== chart.title) change.title = title.value.trim()
-      if (range.value.trim() !== cells) change.range = this.range(range.value)
-      if (JSON.stringify(layout) !== JSON.stringify(chart.layout)) change.layout = layout
-      this.change(id, change)
-    }
-    const dialog = openDialog(
-      messages.chart.edit,
-      [
-        titleField,
-        h(
-          'div',
-          { class: 'chart-fields' },
-          h('label', { class: 'field' }, messages.chart.kind, kind),
-          cellsField,
-          rowField,
-          colField,
-          seriesField,
-          stackedField,
-          ...optionFields(chart, customized),
-        ),
-      ],
-      { label: messages.grid.apply, run },
-    )
-    dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())
+    const drawn = this.drawn.get(id)
+    if (drawn !== undefined && this.canWrite) this.on.edit(drawn.chart, drawn.element)
   }
-
-  /** Parses a range such as `A1:C9`. */
-  private range(address: string): NonNullable<ChartChange['range']> {
-    const corners = address.split(':').map(parseCellName)
-    const [one, other = one] = corners
-    const { rows, cols } = this.model
-    const fits = (at: CellPosition | null | undefined): at is CellPosition =>
-      at != null && at[0] < rows.count && at[1] < cols.count
-    if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(messages.chart.noCells(address))
-    return [this.model.name(one), this.model.name(other)]
-  }
-}
-
-/** Returns the fields for a chart's data labels, axes and colors. They record the user's edits in `change`. */
-function optionFields({ options: old, swatches }: ChartDescriptor, change: ChartChange): HTMLElement[] {
-  const options: ChartOptions = { category_axis: {}, value_axis: {}, secondary_axis: {}, data_labels: null, colors: {} }
-  const field = (label: string, type: string, value: string | boolean, record: (input: HTMLInputElement) => unknown) => {
-    const input = h('input', typeof value === 'boolean' ? { type, checked: value } : { type, value, step: 'any', maxlength: 200 })
-    input.addEventListener('input', () => {
-      record(input)
-      change.options = options
-    })
-    return ['text', 'number'].includes(type)
-      ? h('label', { class: 'field' }, label, input)
-      : h('label', { class: 'check' }, input, label)
-  }
-  const { dataLabels, logarithmic, categoryTitle, valueTitle, bounds, noFill } = messages.chart
-  const { category_axis: categories, value_axis: values } = options
-  return [
-    field(dataLabels, 'checkbox', old.data_labels === true, ({ checked }) => (options.data_labels = checked)),
-    field(logarithmic, 'checkbox', old.value_axis.logarithmic === true, ({ checked }) => (values.logarithmic = checked)),
-    field(categoryTitle, 'text', old.category_axis.title ?? '', ({ value }) => (categories.title = value.trim())),
-    field(valueTitle, 'text', old.value_axis.title ?? '', ({ value }) => (values.title = value.trim())),
-    ...bounds.map((label, end) =>
-      field(label, 'number', String(old.value_axis.bounds?.[end] ?? ''), ({ value }) => {
-        values.bounds ??= [...(old.value_axis.bounds ?? [null, null])]
-        values.bounds[end] = value === '' ? null : Number(value)
-      }),
-    ),
-    ...swatches.map(({ key, name, color }) => {
-      const picker = field(name, 'color', color === 'none' ? '#0000ff' : color, ({ value }) => (options.colors[key] = value))
-      const input = picker.querySelector('input')!
-      input.disabled = color === 'none'
-      const clear = field(noFill, 'checkbox', input.disabled, ({ checked }) => {
-        input.disabled = checked
-        options.colors[key] = checked ? 'none' : input.value
-      })
-      return h('div', { class: 'chart-fields', role: 'group', 'aria-label': name }, picker, clear)
-    }),
-  ]
 }
 
 /** The row or column whose leading edge is closest. */

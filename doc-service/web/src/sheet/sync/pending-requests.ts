@@ -47,6 +47,7 @@ const MOVING = new Set<Command['do']>([
   'define_name',
   'make_table',
   'insert_chart',
+  'insert_pivot_table',
   'resolve_conflicts',
 ])
 

@@ -11,6 +11,7 @@ import type { Editor } from '../formula/editor'
 import type { Grid } from '../grid/grid'
 import type { Model } from '../model'
 import { rangeName } from '../names'
+import type { SidePanel } from '../panel/side-panel'
 import type { Axis } from '../protocol'
 import type { Command, Range, Restyle, SheetRequest } from '../sync/requests'
 import type { CellTools } from './cell-tools'
@@ -25,6 +26,7 @@ interface Page {
   cellTools: CellTools
   copying: ClipboardController
   charts: Charts
+  panel: SidePanel
   canWrite: () => boolean
   canComment: () => boolean
   dispatch: (command: Command) => boolean
@@ -147,6 +149,8 @@ export class SheetActions {
       removeLink: () => this.restyle({ do: 'format', style: { link: null } }),
       conditions: () => this.openRules(),
       chart: () => charts.insert(),
+      pivot: () => this.page.panel.openPivotTable(),
+      editPivot: () => this.page.panel.openPivotTable(),
       goToChart: () => charts.first?.focus(),
       table: () => this.page.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
       freeze: () => this.page.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, cell: model.name(model.selection.active) }),
@@ -179,6 +183,7 @@ export class SheetActions {
       comment: this.page.canComment(),
       link: this.link !== undefined,
       chart: this.page.charts.first !== undefined,
+      pivot: this.page.model.activeContent?.in_pivot_table === true,
     }
     return menuItems('cellMenu', conditions, this.handlers(), action => this.page.inGrid(action))
   }

@@ -10,6 +10,7 @@ use shared::error_code::ErrorCode;
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
+use crate::view::pivot::{PivotLine, PivotSeries};
 
 /// Maximum length of a series name or data point label, in characters. Longer names would not fit in any
 /// chart.
@@ -185,7 +186,7 @@ impl Values {
         }
         plot.series.extend(sources.into_iter().map(|it| it.series).take(if is_pie { 1 } else { usize::MAX }));
         let literals = chart.series.iter().take(1).flat_map(|series| series.labels.clone());
-        let names = labels.iter().map(|(sheet, key)| self.display_text(sheet, *key)).chain(literals);
+        let names = labels.iter().map(|(sheet, key)| self.point_label(sheet, *key)).chain(literals);
         let names: Vec<String> = names.map(|name| sanitize_label(&name)).collect();
         let ends = plot.series.iter().filter_map(|series| series.values.iter().rposition(Option::is_some));
         let count =
@@ -243,10 +244,24 @@ impl Values {
             let on_sheet = |range: Option<CellRange>| Vec::from_iter(range.map(|range| (sheet, range)));
             all.extend(chart.layout.series(range).map(|cells| (cells.map(on_sheet), &plain)));
         }
+        let pivot = self.plotted_pivot_table(workbook, sheet, chart);
+        if let Some((sheet, PivotSeries { labels, series })) = &pivot {
+            all.clear();
+            for (index, (name, values)) in series.iter().enumerate().filter(|(_, it)| !it.1.is_empty()) {
+                // The last column of labels stands for all of them.
+                let points = labels.iter().map(|range| CellRange { first_col: range.last_col, ..*range });
+                let [name, points, values] = [vec![*name], points.collect(), values.clone()].map(|ranges| {
+                    ranges.into_iter().map(|range| fit((*sheet, range))).collect::<Result<Vec<_>, _>>()
+                });
+                all.push(([name?, points?, values?], chart.series.get(index).unwrap_or(&plain)));
+            }
+        }
         let mut sources = Vec::new();
         for (index, ([name, mut points, values], look)) in all.into_iter().enumerate() {
             let (_, range) = *values.first().ok_or(PlotError::Deleted)?;
-            let is_row = if chart.series.is_empty() {
+            let is_row = if pivot.is_some() {
+                false
+            } else if chart.series.is_empty() {
                 chart.layout.series_in_rows
             } else {
                 range.cols() > range.rows()
@@ -256,8 +271,9 @@ impl Values {
                 if is_row { all.first_row = all.last_row } else { all.first_col = all.last_col }
             }
             let values = visible_cells(&values, [look.shows_hidden; 2]);
+            let has_rows = range.rows() > 1 || pivot.is_some();
             // Labels are shown even if the row or column that holds them is hidden.
-            let points = visible_cells(&points, [is_row, range.rows() > 1].map(|it| it || look.shows_hidden));
+            let points = visible_cells(&points, [is_row, has_rows].map(|it| it || look.shows_hidden));
             if values.iter().chain(&points).any(|(sheet, key)| self.is_uncalculated(sheet, *key)) {
                 return Err(PlotError::Uncalculated);
             }
@@ -293,6 +309,31 @@ impl Values {
         Ok(sources)
     }
 
+    /// Returns the pivot table that a chart follows. Its data is then the one cell with the formula.
+    pub fn plotted_pivot_table<'w>(
+        &self,
+        workbook: &'w Workbook,
+        sheet: &'w Sheet,
+        chart: &Chart,
+    ) -> Option<(&'w Sheet, PivotSeries)> {
+        let (sheet, cell) = match chart.series.first() {
+            Some(ChartSeries { cells: [.., values], .. }) => formula::resolve_range(values, workbook)?,
+            None => (sheet, chart.range(sheet).filter(|_| chart.kind.plots_data())?),
+        };
+        Some((sheet, self.pivot_series(sheet, cell)?))
+    }
+
+    /// Returns the label of a point. An item in a pivot table's rows follows those of the outer fields.
+    fn point_label(&self, sheet: &Sheet, key: CellKey) -> String {
+        let item =
+            self.pivot_cell(sheet, key).filter(|it| it.row == PivotLine::Item && it.col == PivotLine::Labels);
+        let Some((cell, (row, col))) = item.zip(sheet.position(key)) else {
+            return self.display_text(sheet, key);
+        };
+        let keys = (col.saturating_sub(cell.offset[1])..=col).filter_map(|col| sheet.key_at(row, col));
+        Vec::from_iter(keys.map(|key| self.display_text(sheet, key))).join(" ")
+    }
+
     fn numbers(&self, cells: &Cells<'_>) -> Vec<Option<f64>> {
         cells.iter().map(|(sheet, key)| self.number(sheet, *key).filter(|it| it.is_finite())).collect()
     }
@@ -300,7 +341,7 @@ impl Values {
     /// Returns the format of the first number.
     fn format(&self, cells: &Cells<'_>) -> Option<String> {
         let (sheet, key) = cells.iter().find(|(sheet, key)| self.number(sheet, *key).is_some())?;
-        Some(sheet.effective_format(*key)?.into_owned())
+        Some(self.number_format(sheet, *key)?.into_owned())
     }
 
     fn are_dates(&self, cells: &Cells<'_>) -> bool {

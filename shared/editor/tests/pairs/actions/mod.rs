@@ -58,6 +58,7 @@ pub(crate) const KINDS: &[Kind] = &[
     Kind { name: "drop_down", draw: objects::drop_down },
     Kind { name: "rule", draw: objects::rule },
     Kind { name: "chart", draw: objects::chart },
+    Kind { name: "pivot_table", draw: objects::pivot_table },
     Kind { name: UNDO, draw: undo },
 ];
 

@@ -1,4 +1,5 @@
-//! Actions on what is attached to cells: formats, merges, notes, names, drop-down lists, rules and charts.
+//! Actions on what is attached to cells: formats, merges, notes, names, drop-down lists, rules, charts and
+//! pivot tables.
 
 use rustidocs_sheet::Workbook;
 use serde_json::json;
@@ -216,6 +217,39 @@ pub(super) fn chart(scene: &mut Scene) -> Option<Action> {
             let data = aim.range(data)?;
             aim.on_range(data, json!({"do": "change_chart", "chart": id}));
         }
+        Ok(())
+    }))
+}
+
+/// Inserts a pivot table for the list, or changes the totals of an existing one.
+pub(super) fn pivot_table(scene: &mut Scene) -> Option<Action> {
+    let sheet = scene.last_sheet();
+    if let Some(at) = scene.workbook().sheets()[sheet].pivot_cells().pop().filter(|_| scene.one_in(2)) {
+        let place = Place { sheet, row: at.row, col: at.col };
+        let totals = json!({"row": scene.user as usize == 0, "column": false});
+        return Some(Action::entry(move |aim| {
+            let place = aim.cell(place)?;
+            let cell = place.position().name();
+            aim.on_sheet(place.sheet, json!({"do": "change_pivot_table", "cell": cell, "totals": totals}));
+            Ok(())
+        }));
+    }
+
+    let list = scene.list;
+    let cols = [scene.list_column(), scene.number_column()?];
+    let cell = scene.spare_cell();
+    Some(Action::entry(move |aim| {
+        let source = aim.range(list.area)?;
+        let [rows, values] =
+            cols.map(|col| aim.cell(list.header(col)).map(|header| json!({"index": header.col})));
+        let cell = aim.cell(cell)?;
+        let command = json!({
+            "do": "insert_pivot_table",
+            "cell": aim.reference(cell, source.sheet()),
+            "rows": [{"column": rows?, "number_format": "0"}],
+            "values": [{"column": values?, "number_format": "0"}],
+        });
+        aim.on_range(source, command);
         Ok(())
     }))
 }

@@ -28,12 +28,14 @@ pub(super) struct AxisArguments {
 
 /// The records that agree in their first fields.
 pub(super) struct Group {
-    /// The records, in ascending order. There is at least one.
+    /// The records, in ascending order. Only a pivot table's grand total can have none.
     pub(super) records: Rc<[usize]>,
     /// The records of the next larger group.
     pub(super) parent: Rc<[usize]>,
     /// The fields in which the records agree, each spelled as in the larger groups. The grand total has none.
-    labels: Vec<Value>,
+    pub(super) labels: Vec<Value>,
+    /// The numbers of the innermost groups that this one consists of.
+    leaves: Range<usize>,
 }
 
 /// The rows or the columns of a result.
@@ -42,29 +44,43 @@ pub(super) struct Axis {
     pub(super) fields: Arc<Array>,
     pub(super) field_count: usize,
     has_subtotals: bool,
+    /// The number of each record's innermost group. Empty if there is only one.
+    leaf_of_record: Vec<usize>,
 }
 
-#[derive(Clone, Copy)]
-struct SortKey {
+/// The order of an axis's groups, and its totals.
+pub(super) struct Arrangement {
+    /// The number of levels with totals. It is negative if they precede their groups.
+    pub(super) total_depth: i64,
+    pub(super) sort_keys: Vec<SortKey>,
+    /// See [`AxisArguments::is_flat`].
+    pub(super) is_flat: bool,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct SortKey {
     /// A zero-based column of the result. The fields come before the measures.
-    column: usize,
-    is_descending: bool,
+    pub(super) column: usize,
+    pub(super) is_descending: bool,
+    /// The only field whose groups this key sorts, if it is limited to one.
+    pub(super) field: Option<usize>,
+    /// The positions of the labels that come before all others. If there are any, the others are ties.
+    pub(super) ranks: Rc<HashMap<Key, usize>>,
 }
 
 struct AxisBuilder<'a> {
     fields: &'a Array,
     measures: &'a Measures,
-    /// The number of levels with totals. It is negative if they precede their groups.
-    total_depth: i64,
-    sort_keys: Vec<SortKey>,
-    is_flat: bool,
+    arrangement: Arrangement,
     groups: Vec<Group>,
+    leaf_of_record: Vec<usize>,
+    leaf_count: usize,
 }
 
 impl Group {
     fn of_all(records: &[usize]) -> Group {
         let records: Rc<[usize]> = records.into();
-        Group { parent: records.clone(), records, labels: Vec::new() }
+        Group { parent: records.clone(), records, labels: Vec::new(), leaves: 0..1 }
     }
 
     fn level(&self) -> usize {
@@ -76,7 +92,13 @@ impl Axis {
     /// Returns an axis with one group and no labels.
     pub(super) fn ungrouped(records: &[usize]) -> Axis {
         let fields = Arc::new(Array::single(Value::Empty));
-        Axis { groups: vec![Group::of_all(records)], fields, field_count: 0, has_subtotals: false }
+        Axis {
+            groups: vec![Group::of_all(records)],
+            fields,
+            field_count: 0,
+            has_subtotals: false,
+            leaf_of_record: Vec::new(),
+        }
     }
 
     pub(super) fn new(
@@ -91,21 +113,50 @@ impl Axis {
         let fields = call.array(arguments.fields)?;
         let field_count = fields.shape.cols;
         let total_depth = call.integer_or(arguments.total_depth, 1)?;
-        let has_subtotals = total_depth.abs() > 1;
-        if total_depth.abs() > field_count as i64 || has_subtotals && arguments.is_flat {
+        if total_depth.abs() > field_count as i64 || total_depth.abs() > 1 && arguments.is_flat {
             return Err(Error::VALUE.into());
         }
 
+        let sort_keys = sort_keys(call, arguments.sort_order, field_count + measures.block.cols)?;
+        let arrangement = Arrangement { total_depth, sort_keys, is_flat: arguments.is_flat };
+        Axis::grouped(call.engine, fields, arrangement, records, measures)
+    }
+
+    /// Groups records by the columns of `fields`.
+    pub(super) fn grouped(
+        engine: &mut Engine,
+        fields: Arc<Array>,
+        arrangement: Arrangement,
+        records: &[usize],
+        measures: &Measures,
+    ) -> Outcome<Axis> {
+        let has_subtotals = arrangement.total_depth.abs() > 1;
+        let end = records.last().map_or(0, |last| last + 1);
+        engine.frame.allocate_list::<usize>(end)?;
         let mut builder = AxisBuilder {
             fields: &fields,
             measures,
-            total_depth,
-            sort_keys: sort_keys(call, arguments.sort_order, field_count + measures.block.cols)?,
-            is_flat: arguments.is_flat,
+            arrangement,
             groups: Vec::new(),
+            leaf_of_record: vec![0; end],
+            leaf_count: 0,
         };
-        builder.add(call.engine, Group::of_all(records))?;
-        Ok(Axis { groups: builder.groups, fields, field_count, has_subtotals })
+        builder.add(engine, Group::of_all(records))?;
+        let AxisBuilder { groups, leaf_of_record, .. } = builder;
+        Ok(Axis { groups, field_count: fields.shape.cols, fields, has_subtotals, leaf_of_record })
+    }
+
+    /// Returns those of some grouped records that are in one of this axis's groups.
+    pub(super) fn select(
+        &self,
+        engine: &mut Engine,
+        group: &Group,
+        records: &[usize],
+    ) -> Outcome<Vec<usize>> {
+        engine.frame.charge(records.len())?;
+        let is_member =
+            |record: &usize| group.leaves.contains(self.leaf_of_record.get(*record).unwrap_or(&0));
+        Ok(records.iter().copied().filter(is_member).collect())
     }
 
     /// Returns what a group shows for one field.
@@ -125,7 +176,8 @@ fn sort_keys(call: &mut Call<'_>, position: usize, columns: usize) -> Outcome<Ve
         for value in call.array(position)?.stored() {
             let number = call.engine.number(value)?;
             let column = (number.abs() as usize).checked_sub(1).filter(|column| *column < columns);
-            keys.push(SortKey { column: column.ok_or(Error::VALUE)?, is_descending: number < 0.0 });
+            let column = column.ok_or(Error::VALUE)?;
+            keys.push(SortKey { column, is_descending: number < 0.0, ..SortKey::default() });
         }
     }
     if keys.len() > columns { Err(Error::VALUE.into()) } else { Ok(keys) }
@@ -133,53 +185,71 @@ fn sort_keys(call: &mut Call<'_>, position: usize, columns: usize) -> Outcome<Ve
 
 impl AxisBuilder<'_> {
     /// Adds a group's subgroups and its total, or the group itself if it has no fields left.
-    fn add(&mut self, engine: &mut Engine, group: Group) -> Outcome<()> {
+    fn add(&mut self, engine: &mut Engine, mut group: Group) -> Outcome<()> {
         let field_count = self.fields.shape.cols;
+        let first_leaf = self.leaf_count;
         if group.level() == field_count {
-            self.groups.push(group);
+            for record in group.records.iter() {
+                self.leaf_of_record[*record] = first_leaf;
+            }
+            self.leaf_count += 1;
+            self.groups.push(Group { leaves: first_leaf..self.leaf_count, ..group });
             return Ok(());
         }
-        let fields = group.level()..if self.is_flat { field_count } else { group.level() + 1 };
+        let Arrangement { total_depth, is_flat, .. } = self.arrangement;
+        let fields = group.level()..if is_flat { field_count } else { group.level() + 1 };
         let subgroups = self.split(engine, &group, fields.clone())?;
 
-        let mut total = Some(group).filter(|group| (group.level() as i64) < self.total_depth.abs());
-        self.groups.extend(total.take_if(|_| self.total_depth < 0));
+        let start = self.groups.len();
         for subgroup in self.sort(engine, subgroups, fields)? {
             self.add(engine, subgroup)?;
         }
-        self.groups.extend(total);
+        if (group.level() as i64) < total_depth.abs() {
+            group.leaves = first_leaf..self.leaf_count;
+            self.groups.insert(if total_depth < 0 { start } else { self.groups.len() }, group);
+        }
         Ok(())
     }
 
+    /// Divides a group by these fields. The subgroups are in the order of their first records.
     fn split(&self, engine: &mut Engine, group: &Group, fields: Range<usize>) -> Outcome<Vec<Group>> {
         engine.frame.allocate_list::<Key>(group.records.len() * fields.len())?;
         engine.frame.charge(group.records.len() * fields.len() * STEPS_PER_READ)?;
-        let mut by_key: HashMap<Vec<Key>, Vec<usize>> = HashMap::default();
+        let mut by_key: HashMap<Vec<Key>, usize> = HashMap::default();
+        // Most records repeat the exact spelling of an earlier one, and need no key.
+        let mut by_spelling: HashMap<&str, usize> = HashMap::default();
+        let mut members: Vec<Vec<usize>> = Vec::new();
         for &record in group.records.iter() {
-            let key = fields.clone().map(|field| Key::new(self.fields.get(record, field))).collect();
-            by_key.entry(key).or_default().push(record);
+            let mut find = || {
+                let key = fields.clone().map(|field| Key::new(self.fields.get(record, field))).collect();
+                *by_key.entry(key).or_insert(members.len())
+            };
+            let index = match self.fields.get(record, fields.start) {
+                Value::Text(text) if fields.len() == 1 => *by_spelling.entry(text).or_insert_with(find),
+                _ => find(),
+            };
+            members.resize_with(by_key.len(), Vec::new);
+            members[index].push(record);
         }
 
-        engine.frame.allocate(by_key.len() * GROUP_BYTES)?;
-        engine.frame.allocate_list::<Value>(by_key.len() * fields.end)?;
+        engine.frame.allocate(members.len() * GROUP_BYTES)?;
+        engine.frame.allocate_list::<Value>(members.len() * fields.end)?;
         let subgroup = |records: Vec<usize>| {
             let own_labels = fields.clone().map(|field| self.fields.get(records[0], field));
             let labels = group.labels.iter().chain(own_labels).cloned().collect();
-            Group { records: records.into(), parent: group.records.clone(), labels }
+            Group { records: records.into(), parent: group.records.clone(), labels, leaves: 0..0 }
         };
-        let mut subgroups: Vec<Group> = by_key.into_values().map(subgroup).collect();
-        // The order of a hash table differs between replicas.
-        subgroups.sort_unstable_by_key(|subgroup| subgroup.records[0]);
-        Ok(subgroups)
+        Ok(members.into_iter().map(subgroup).collect())
     }
 
     /// Sorts groups that differ in these fields. Ties are in ascending order of the fields.
     fn sort(&self, engine: &mut Engine, groups: Vec<Group>, fields: Range<usize>) -> Outcome<Vec<Group>> {
         let field_count = self.fields.shape.cols;
-        let mut keys = self.sort_keys.clone();
+        let mut keys = self.arrangement.sort_keys.clone();
         engine.frame.charge(keys.len())?;
         keys.retain(|key| fields.contains(&key.column) || key.column >= field_count);
-        keys.extend(fields.map(|column| SortKey { column, is_descending: false }));
+        keys.retain(|key| key.field.is_none_or(|field| fields.contains(&field)));
+        keys.extend(fields.map(|column| SortKey { column, ..SortKey::default() }));
         engine.frame.charge_sort(groups.len() * keys.len() * STEPS_PER_READ)?;
 
         let mut keyed = Vec::new();
@@ -188,7 +258,11 @@ impl AxisBuilder<'_> {
                 Some(col) => {
                     self.measures.summarize(engine, Measure { row: 0, col }, &group.records, &group.parent)
                 }
-                None => Ok(group.labels[key.column].clone()),
+                None if key.ranks.is_empty() => Ok(group.labels[key.column].clone()),
+                None => {
+                    let rank = key.ranks.get(&Key::new(&group.labels[key.column]));
+                    Ok(rank.map_or(Value::Empty, |rank| Value::from(*rank)))
+                }
             });
             keyed.push((values.collect::<Outcome<Vec<Value>>>()?, group));
         }

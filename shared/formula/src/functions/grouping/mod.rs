@@ -3,21 +3,27 @@
 //! - `measures`: the values, and the functions that summarize them.
 //! - `axis`: the groups and totals along one side of the result.
 //! - `report`: the layout of the result.
+//! - `pivot_table`: `PIVOTTABLE`, which lays out the same report differently. `pivot_data`: `GETPIVOTDATA`.
 
 mod axis;
 mod measures;
+mod pivot_data;
+mod pivot_table;
 mod report;
 
-use super::definition::{Function, array};
+use super::definition::{Function, MANY, array, scalar};
 use crate::eval::{Call, Outcome};
 use crate::value::{Cause, Error, Shape, Value};
 use axis::{Axis, AxisArguments};
 use measures::Measures;
+pub use pivot_table::is_pivot_item;
 use report::{Headers, RelativeTo, Report};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     array("GROUPBY", 3..=8, group_by).scalars(&[3, 4, 7]),
     array("PIVOTBY", 4..=11, pivot_by).scalars(&[4, 5, 7, 10]),
+    array("PIVOTTABLE", 1..=MANY, pivot_table::pivot_table).positional(),
+    scalar("GETPIVOTDATA", 2..=MANY, pivot_data::get_pivot_data).ranges(&[1]),
 ];
 
 fn group_by(call: &mut Call<'_>) -> Outcome {

@@ -129,12 +129,16 @@ impl Report {
         }
     }
 
-    fn result(&self, engine: &mut Engine, row: usize, col: usize) -> Outcome<Value> {
+    pub(super) fn result(&self, engine: &mut Engine, row: usize, col: usize) -> Outcome<Value> {
         let block = self.measures.block;
         let measure = Measure { row: row % block.rows, col: col % block.cols };
         let row = &self.rows.groups[row / block.rows];
         let col = &self.cols.groups[col / block.cols];
-        let records = intersection(engine, &row.records, &col.records)?;
+        let records = if row.records.len() <= col.records.len() {
+            self.cols.select(engine, col, &row.records)?
+        } else {
+            self.rows.select(engine, row, &col.records)?
+        };
         if records.is_empty() {
             return Ok("".into());
         }

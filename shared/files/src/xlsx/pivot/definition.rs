@@ -1,0 +1,338 @@
+//! Reads the definitions of pivot tables. Functions return `None` for a feature that we do not have.
+
+use std::collections::{BTreeMap, HashMap};
+
+use rustidocs_sheet::data::pivot::{
+    DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, PivotTotals, Summarizing,
+};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::{CellInput, CellRange, Position};
+
+use super::{FUNCTIONS, SHARES, VALUES_FIELD};
+use crate::FileError;
+use crate::element::Element;
+use crate::package::{Package, flag, number};
+use crate::xlsx::chart_data::parse_references;
+use crate::xlsx::layout::range;
+
+/// Maximum number of items whose manual order is kept.
+const ORDERED_ITEMS_MAX: usize = 100;
+
+/// The built-in number formats that values commonly have, by id.
+const BUILT_IN_FORMATS: [(&str, &str); 6] =
+    [("1", "0"), ("2", "0.00"), ("3", "#,##0"), ("4", "#,##0.00"), ("9", "0%"), ("10", "0.00%")];
+
+/// A pivot table that we can calculate.
+pub(in crate::xlsx) struct FilePivotTable {
+    /// The index of its sheet.
+    pub(super) sheet: usize,
+    /// The cells that it fills in the file.
+    pub(super) range: CellRange,
+    /// The first cell with a result.
+    pub(super) first_result: Position,
+    pub(super) formula: String,
+}
+
+/// A definition, and the parts that it refers to.
+struct Reader<'a> {
+    book: &'a ImportedWorkbook,
+    source: (&'a ImportedSheet, CellRange),
+    definition: &'a Element,
+    /// The settings of each field, and its description in the cache.
+    fields: Vec<(&'a Element, &'a Element)>,
+    formats: &'a HashMap<String, String>,
+}
+
+/// Reads the pivot tables of the sheets with these names and paths, except those that we cannot calculate.
+pub(in crate::xlsx) fn read_definitions(
+    package: &mut Package<'_>,
+    parts: &[(String, String)],
+    book: &ImportedWorkbook,
+) -> Result<Vec<FilePivotTable>, FileError> {
+    let mut found = Vec::new();
+    if !package.contains("xl/pivotTables/") {
+        return Ok(found);
+    }
+    let mut formats = HashMap::from(BUILT_IN_FORMATS.map(|(id, code)| (id.to_owned(), code.to_owned())));
+    package.visit_trees("xl/styles.xml", &["numFmts"], |list| {
+        let custom = list.children.iter();
+        formats.extend(custom.filter_map(|it| it.attribute("numFmtId").zip(it.attribute("formatCode"))));
+    })?;
+
+    let mut caches = BTreeMap::new();
+    for (name, part) in parts {
+        let Some(sheet) = book.sheets.iter().position(|sheet| sheet.name == *name) else { continue };
+        for relation in package.relationships(part)?.into_iter().filter(|it| it.kind == "pivotTable") {
+            let mut related = package.relationships(&relation.target)?.into_iter();
+            let Some(cache) = related.find(|it| it.kind == "pivotCacheDefinition") else { continue };
+            if !caches.contains_key(&cache.target) {
+                let root = read_root(package, &cache.target, "pivotCacheDefinition")?;
+                caches.insert(cache.target.clone(), root);
+            }
+            let definition = read_root(package, &relation.target, "pivotTableDefinition")?;
+            if let Some((definition, cache)) = definition.as_ref().zip(caches[&cache.target].as_ref()) {
+                found.extend(Reader::new(book, definition, cache, &formats).and_then(|it| it.read(sheet)));
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn read_root(package: &mut Package<'_>, part: &str, name: &str) -> Result<Option<Element>, FileError> {
+    let mut root = None;
+    package.visit_trees(part, &[name], |element| root = Some(element))?;
+    Ok(root)
+}
+
+/// Returns the elements in a list, such as `rowFields`.
+fn entries<'e>(parent: &'e Element, list: &str) -> &'e [Element] {
+    parent.child(list).map_or(&[], |list| &list.children)
+}
+
+/// Finds a cache's source, unless it is in another file or a database.
+fn find_source<'b>(book: &'b ImportedWorkbook, cache: &Element) -> Option<(&'b ImportedSheet, CellRange)> {
+    let source =
+        cache.child("cacheSource")?.child("worksheetSource").filter(|it| it.attribute("id").is_none())?;
+    let is_same = |one: &str, other: &str| one.to_lowercase() == other.to_lowercase();
+    let sheet_named = |name: &str| book.sheets.iter().find(|sheet| is_same(&sheet.name, name));
+    if let Some(cells) = range(&source.start) {
+        return Some((sheet_named(&source.attribute("sheet")?)?, cells));
+    }
+
+    let name = source.attribute("name")?;
+    let mut tables =
+        book.sheets.iter().flat_map(|sheet| sheet.tables.iter().map(move |table| (sheet, table)));
+    if let Some((sheet, table)) = tables.find(|(_, table)| is_same(&table.name, &name)) {
+        return Some((sheet, CellRange { last_row: table.data_range()?.last_row, ..table.range }));
+    }
+    let (_, formula) = book.names.iter().find(|(defined, _)| is_same(defined, &name))?;
+    let [(sheet, cells)] = &parse_references(formula)[..] else { return None };
+    Some((sheet_named(sheet)?, *cells))
+}
+
+impl<'a> Reader<'a> {
+    fn new(
+        book: &'a ImportedWorkbook,
+        definition: &'a Element,
+        cache: &'a Element,
+        formats: &'a HashMap<String, String>,
+    ) -> Option<Reader<'a>> {
+        let has_formulas = !entries(cache, "calculatedItems").is_empty();
+        // These filters test labels or totals, as in "top 10".
+        if has_formulas || !entries(definition, "filters").is_empty() {
+            return None;
+        }
+        let fields = entries(definition, "pivotFields").iter().zip(entries(cache, "cacheFields")).collect();
+        Some(Reader { book, source: find_source(book, cache)?, definition, fields, formats })
+    }
+
+    fn read(&self, sheet: usize) -> Option<FilePivotTable> {
+        let rows = self.shown_fields("rowFields");
+        let columns = self.shown_fields("colFields");
+        let outer = Vec::from_iter(
+            [&rows, &columns]
+                .into_iter()
+                .flat_map(|axis| axis.iter().rev().skip(1))
+                .map(|index| self.fields[*index].0),
+        );
+        // Our subtotals always use the functions of the values.
+        let mut kinds =
+            outer.iter().flat_map(|field| entries(field, "items")).filter_map(|item| item.attribute("t"));
+        if kinds.any(|kind| kind != "default" && kind != "data") {
+            return None;
+        }
+        let table = PivotTable {
+            totals: PivotTotals {
+                subtotals: outer.is_empty() || outer.iter().any(|field| !field.is_false("defaultSubtotal")),
+                // The totals of the columns form the last row.
+                row: !self.definition.is_false("colGrandTotals"),
+                column: !self.definition.is_false("rowGrandTotals"),
+            },
+            rows: rows.iter().map(|index| self.grouping(*index)).collect::<Option<_>>()?,
+            columns: columns.iter().map(|index| self.grouping(*index)).collect::<Option<_>>()?,
+            values: entries(self.definition, "dataFields")
+                .iter()
+                .map(|it| self.value(it))
+                .collect::<Option<_>>()?,
+            filters: self.filters()?,
+        };
+
+        let location = self.definition.child("location")?;
+        let range = range(&location.start)?;
+        let first_result = Position {
+            row: range.first_row.checked_add(number(&location.start, "firstDataRow")?)?,
+            col: range.first_col.checked_add(number(&location.start, "firstDataCol")?)?,
+        };
+        let formula = table.formula(&self.source.0.name, self.source.1);
+        Some(FilePivotTable { sheet, range, first_result, formula })
+    }
+
+    /// Returns the indexes of an axis's fields, up to the first one whose items are all collapsed.
+    fn shown_fields(&self, list: &str) -> Vec<usize> {
+        let indexes = entries(self.definition, list).iter().filter_map(|field| number(&field.start, "x"));
+        let mut shown = Vec::from_iter(indexes.filter(|index| *index < self.fields.len()));
+        let is_collapsed = |index: &usize| {
+            let mut items = self.items(*index).filter(|item| !flag(&item.start, "h")).peekable();
+            items.peek().is_some() && items.all(|item| item.is_false("sd"))
+        };
+        if let Some(last) = shown.iter().position(is_collapsed) {
+            shown.truncate(last + 1);
+        }
+        shown
+    }
+
+    /// Returns a field's column, and the period by which it is grouped.
+    fn column(&self, index: usize) -> Option<(usize, Option<DateGroup>)> {
+        let (_, cached) =
+            self.fields.get(index).filter(|(_, cached)| cached.attribute("formula").is_none())?;
+        let (base, by) = match cached.child("fieldGroup").filter(|group| !group.children.is_empty()) {
+            None => (index, None),
+            Some(group) => {
+                let period = group.child("rangePr")?;
+                let is_limited = period.is_false("autoStart") || period.is_false("autoEnd");
+                let by = match period.attribute("groupBy").filter(|_| !is_limited)?.as_str() {
+                    "years" => DateGroup::Year,
+                    "quarters" => DateGroup::QuarterOfYear,
+                    "months" => DateGroup::MonthOfYear,
+                    "days" if period.attribute("groupInterval").is_none() => DateGroup::Day,
+                    _ => return None,
+                };
+                (number(&group.start, "base").unwrap_or(index), Some(by))
+            }
+        };
+        Some((self.source_col(base)?, by))
+    }
+
+    /// Finds a field's column by its name, since columns may have been inserted after the last refresh. The
+    /// name of a column with a repeated or calculated header matches none.
+    fn source_col(&self, index: usize) -> Option<usize> {
+        let (sheet, source) = self.source;
+        let name = self.fields.get(index)?.1.attribute("name")?;
+        let cells = sheet.cells.iter().skip_while(|cell| cell.at.row < source.first_row);
+        let headers = cells.take_while(|cell| cell.at.row == source.first_row);
+        let mut named = headers.filter(|cell| {
+            source.contains((cell.at.row, cell.at.col))
+                && matches!(&cell.value, CellInput::Text(text) if *text == name)
+        });
+        let in_order = (index < source.cols()).then_some(source.first_col + index);
+        named.next().map(|cell| cell.at.col).or(in_order)
+    }
+
+    /// Returns a field's items in their displayed order, without the entries for subtotals.
+    fn items(&self, index: usize) -> impl Iterator<Item = &'a Element> + use<'a> {
+        entries(self.fields[index].0, "items").iter().filter(|item| item.attribute("x").is_some())
+    }
+
+    /// Returns an item as our definitions write it.
+    fn item_text(&self, index: usize, item: &Element) -> Option<String> {
+        let (_, cached) = self.fields[index];
+        let position: usize = number(&item.start, "x")?;
+        // The first and last group are for dates outside the range. Their labels match nothing.
+        let period = position.checked_sub(1);
+        let shared = match self.column(index)?.1 {
+            None => entries(cached, "sharedItems").get(position)?,
+            Some(DateGroup::MonthOfYear) => {
+                return Some(period.and_then(|month| MONTH_LABELS.get(month)).unwrap_or(&"-").to_string());
+            }
+            Some(DateGroup::QuarterOfYear) => return Some(format!("Q{position}")),
+            Some(DateGroup::Year) => entries(cached.child("fieldGroup")?, "groupItems").get(position)?,
+            Some(_) => return None,
+        };
+        let text = shared.attribute("v").unwrap_or_default();
+        Some(match shared.name() {
+            "d" => text.trim_end_matches("T00:00:00").replace('T', " "),
+            "b" => flag(&shared.start, "v").to_string(),
+            _ => text,
+        })
+    }
+
+    fn grouping(&self, index: usize) -> Option<Field<Grouping>> {
+        let (col, by) = self.column(index)?;
+        let (field, cached) = self.fields[index];
+        let mut settings =
+            Grouping { by, descending: field.has("sortType", "descending"), ..Grouping::default() };
+        settings.number_format = match by {
+            None => self.source_format(col),
+            Some(DateGroup::Day) => Some("yyyy-mm-dd".to_owned()),
+            Some(_) => None,
+        };
+        let sort_key =
+            field.child("autoSortScope").map(|scope| scope.find_all("reference")).unwrap_or_default();
+        if let Some(reference) = sort_key.into_iter().find(|reference| reference.has("field", VALUES_FIELD)) {
+            settings.sort_by_value = Some(number(&reference.child("x")?.start, "v").unwrap_or(0));
+            return Some(Field { col, settings });
+        }
+
+        // Users can drag items, and Excel sorts the names of months and weekdays by the calendar.
+        let is_text = entries(cached, "sharedItems").iter().all(|item| matches!(item.name(), "s" | "m"));
+        if by.is_none() && is_text && !settings.descending && self.items(index).count() <= ORDERED_ITEMS_MAX {
+            let mut order: Vec<String> =
+                self.items(index).filter_map(|it| self.item_text(index, it)).collect();
+            order.retain(|item| !item.is_empty());
+            if !order.is_sorted_by_key(|item| item.to_lowercase()) {
+                settings.order = order;
+            }
+        }
+        Some(Field { col, settings })
+    }
+
+    fn value(&self, field: &Element) -> Option<Field<Summarizing>> {
+        let index: usize = number(&field.start, "fld")?;
+        self.fields.get(index).filter(|(_, cached)| !cached.is_false("databaseField"))?;
+        let function = field.attribute("subtotal").unwrap_or_else(|| "sum".to_owned());
+        let share = field.attribute("showDataAs").unwrap_or_else(|| "normal".to_owned());
+        // Newer ways to show values, such as ranks, are in an extension.
+        if field.find_all("dataField").iter().any(|extension| extension.attribute("pivotShowAs").is_some()) {
+            return None;
+        }
+        let mut settings = Summarizing {
+            function: FUNCTIONS.iter().find(|(name, _)| *name == function)?.1,
+            show_as: SHARES.iter().find(|(name, _)| *name == share)?.1,
+            name: field.attribute("name"),
+            number_format: field.attribute("numFmtId").and_then(|id| self.formats.get(&id).cloned()),
+        };
+        let col = self.source_col(index)?;
+        if settings.number_format.as_deref().is_none_or(|code| code.eq_ignore_ascii_case("general")) {
+            settings.number_format = settings.default_format(self.source_format(col));
+        }
+        Some(Field { col, settings })
+    }
+
+    /// Returns the filters above the table, and those that hide items of other fields.
+    fn filters(&self) -> Option<Vec<Field<ItemFilter>>> {
+        let pages = entries(self.definition, "pageFields");
+        let mut filters = Vec::new();
+        for index in 0..self.fields.len() {
+            let page = pages.iter().find(|page| number(&page.start, "fld") == Some(index));
+            let (hidden, mut shown): (Vec<&Element>, Vec<_>) =
+                self.items(index).partition(|it| flag(&it.start, "h"));
+            let chosen = page.and_then(|page| number::<usize>(&page.start, "item"));
+            if let Some(chosen) = chosen {
+                shown = vec![self.items(index).nth(chosen)?];
+            } else if hidden.is_empty() {
+                let unfiltered = page.and_then(|_| self.column(index));
+                let all =
+                    |(col, by)| Field { col, settings: ItemFilter { items: Vec::new(), exclude: true, by } };
+                filters.extend(unfiltered.map(all));
+                continue;
+            }
+
+            let exclude = chosen.is_none() && hidden.len() < shown.len();
+            let listed = if exclude { hidden } else { shown };
+            let items = listed.into_iter().map(|item| self.item_text(index, item)).collect::<Option<_>>()?;
+            let (col, by) = self.column(index)?;
+            filters.push(Field { col, settings: ItemFilter { items, exclude, by } });
+        }
+        Some(filters)
+    }
+
+    /// Returns the number format of a column's first number.
+    fn source_format(&self, col: usize) -> Option<String> {
+        let (sheet, source) = self.source;
+        let mut cells =
+            sheet.cells.iter().filter(|cell| cell.at.col == col && cell.at.row > source.first_row);
+        let first = cells.find(|cell| matches!(cell.value, CellInput::Number(..)))?;
+        let (_, style) = sheet.styles.iter().find(|(at, _)| *at == first.at)?;
+        self.book.styles.get(*style)?.number_format.clone()
+    }
+}

@@ -1,0 +1,39 @@
+//! Pivot tables (ECMA-376 part 1, 18.10). A file has their results as plain cells, beside a definition.
+//!
+//! - `definition`: reads a definition. `import`: decides which pivot tables become live.
+//! - `export`: writes the results, and a definition if Excel would calculate the same from it.
+
+mod definition;
+mod export;
+mod import;
+
+pub(super) use definition::read_definitions;
+pub(super) use export::PivotExport;
+pub(super) use import::make_live;
+use rustidocs_sheet::data::pivot::{Aggregate, ShowAs};
+
+/// The values of a data field's `subtotal` attribute.
+const FUNCTIONS: [(&str, Aggregate); 11] = [
+    ("sum", Aggregate::Sum),
+    ("count", Aggregate::Count),
+    ("countNums", Aggregate::CountNumbers),
+    ("average", Aggregate::Average),
+    ("min", Aggregate::Min),
+    ("max", Aggregate::Max),
+    ("product", Aggregate::Product),
+    ("stdDev", Aggregate::Stdev),
+    ("stdDevp", Aggregate::Stdevp),
+    ("var", Aggregate::Var),
+    ("varp", Aggregate::Varp),
+];
+
+/// The values of a data field's `showDataAs` attribute.
+const SHARES: [(&str, Option<ShowAs>); 4] = [
+    ("normal", None),
+    ("percentOfTotal", Some(ShowAs::PercentOfTotal)),
+    ("percentOfRow", Some(ShowAs::PercentOfRow)),
+    ("percentOfCol", Some(ShowAs::PercentOfColumn)),
+];
+
+/// The field index that stands for the values, as a sort key's reference writes it. Elsewhere it is -2.
+const VALUES_FIELD: &str = "4294967294";

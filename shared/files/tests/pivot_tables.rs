@@ -1,0 +1,202 @@
+//! Pivot tables in xlsx files.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+use std::io::{Cursor, Read, Write};
+
+use rust_xlsxwriter::{PivotTable, PivotTableLayout, PivotTableValueField};
+use rustidocs_calc::CalcValue;
+use rustidocs_editor::{Command, EditorUser, apply};
+use rustidocs_files::import::import;
+use rustidocs_files::losses::LossKind;
+use rustidocs_files::{Format, ImportOptions, Losses, calculate_values, export};
+use rustidocs_runtime::testing::{TestDir, office};
+use rustidocs_sheet::{CellRange, Position, SheetDocument};
+use serde_json::{Value, json};
+
+const SALES: [(&str, &str, f64); 4] =
+    [("Oslo", "tea", 1.0), ("Bern", "tea", 2.0), ("Oslo", "jam", 4.0), ("Rome", "R&D", 13.0)];
+
+fn run(document: &mut SheetDocument, command: Value) {
+    let command = Command::from_app(&command).unwrap().resolve_names(document.workbook()).unwrap();
+    let values = calculate_values(document.workbook()).unwrap();
+    apply(document, &values, &mut EditorUser::writer("Ana"), command).unwrap();
+}
+
+/// Creates a list of sales, and a pivot table in `Sheet2!A1`.
+fn with_pivot_table(mut settings: Value) -> SheetDocument {
+    let mut document = SheetDocument::new(7).unwrap();
+    run(&mut document, json!({"do": "set_values", "range": "A1", "values": [["Shop", "Item", "Sold"]]}));
+    run(&mut document, json!({"do": "set_values", "range": "A2", "values": SALES}));
+    settings["do"] = "insert_pivot_table".into();
+    settings["range"] = "A1".into();
+    run(&mut document, settings);
+    document
+}
+
+fn to_xlsx(document: &SheetDocument) -> (Vec<u8>, Losses) {
+    let values = calculate_values(document.workbook()).unwrap();
+    let file = export(document.workbook(), &values, Format::Xlsx, None).unwrap();
+    (file.bytes, file.losses)
+}
+
+fn open(file: &[u8]) -> (SheetDocument, Losses) {
+    let imported = import(file, &ImportOptions::default(), 5).unwrap();
+    let mut document = SheetDocument::new(6).unwrap();
+    document.apply(&Vec::from_iter(imported.updates.iter().map(Vec::as_slice)));
+    (document, imported.losses)
+}
+
+/// Returns the displayed text of the second sheet, with `|` between the cells of a row.
+fn shown(document: &SheetDocument) -> Vec<String> {
+    let values = calculate_values(document.workbook()).unwrap();
+    let sheet = &document.workbook().sheets()[1];
+    let Position { row: rows, col: cols } = values.used_extent(sheet);
+    let text = |row, col| values.display_text(sheet, sheet.key_at(row, col).unwrap());
+    (0..rows).map(|row| Vec::from_iter((0..cols).map(|col| text(row, col))).join("|")).collect()
+}
+
+fn is_live(document: &SheetDocument) -> bool {
+    !document.workbook().sheets()[1].pivot_cells().is_empty()
+}
+
+fn exportable_settings() -> [Value; 4] {
+    let sum = json!({"column": "Sold", "number_format": "0.000"});
+    let share = json!({"column": "Sold", "show_as": "percent_of_total"});
+    [
+        json!({"rows": [{"column": "Shop", "sort_by_value": 0, "descending": true}], "values": [sum, share]}),
+        json!({"rows": [{"column": "Shop"}, {"column": "Item", "descending": true}], "values": [sum]}),
+        json!({
+            "rows": [{"column": "Shop", "order": ["Rome", "Bern"]}],
+            "columns": [{"column": "Item"}],
+            "values": [{"column": "Sold", "function": "max"}],
+            "filters": [{"column": "Item", "items": ["jam"], "exclude": true}],
+        }),
+        json!({
+            "rows": [{"column": "Shop"}, {"column": "Item"}],
+            "values": [sum],
+            "totals": {"subtotals": false, "row": false, "column": false},
+        }),
+    ]
+}
+
+#[test]
+fn pivot_tables_and_their_charts_stay_live_through_xlsx() {
+    for settings in exportable_settings() {
+        let mut ours = with_pivot_table(settings.clone());
+        run(&mut ours, json!({"do": "insert_chart", "range": "Sheet2!A1"}));
+        let (file, export_losses) = to_xlsx(&ours);
+        let (mut again, import_losses) = open(&file);
+        assert!(export_losses.is_empty() && import_losses.count(LossKind::PivotTables) == 0, "{settings}");
+
+        for document in [&mut ours, &mut again] {
+            run(document, json!({"do": "type", "cell": "A2", "text": "Wien"}));
+        }
+        assert_eq!(shown(&again), shown(&ours), "{settings}");
+        let [before, after] = [&ours, &again].map(|document| {
+            let workbook = document.workbook();
+            let sheet = &workbook.sheets()[1];
+            let chart = sheet.charts().next().unwrap().1;
+            calculate_values(workbook).unwrap().plot(workbook, sheet, chart).unwrap().points
+        });
+        assert_eq!(after, before, "{settings}");
+    }
+}
+
+#[test]
+fn exported_pivot_tables_are_refreshed_to_the_same_results_in_libreoffice() {
+    let directory = TestDir::new("pivot-tables");
+    let documents = exportable_settings().map(with_pivot_table);
+    let paths =
+        Vec::from_iter((0..documents.len()).map(|index| directory.path().join(format!("{index}.xlsx"))));
+    for (path, document) in paths.iter().zip(&documents) {
+        std::fs::write(path, to_xlsx(document).0).unwrap();
+    }
+    office::convert("ods", &Vec::from_iter(paths.iter().map(|path| path.as_path())), directory.path());
+
+    let numbers = |document: &SheetDocument| {
+        let values = calculate_values(document.workbook()).unwrap();
+        let sheet = &document.workbook().sheets()[1];
+        let cells = CellRange::between(Position::default(), values.used_extent(sheet)).positions();
+        Vec::from_iter(cells.filter_map(|at| match values.cell_value(sheet, sheet.key_at(at.row, at.col)?) {
+            CalcValue::Number(number) => Some(number),
+            _ => None,
+        }))
+    };
+    let theirs =
+        Vec::from_iter(paths.iter().map(|path| open(&std::fs::read(path.with_extension("ods")).unwrap()).0));
+    assert!(
+        shown(&theirs[0]).concat().contains("Total Result"),
+        "LibreOffice should have written its own labels"
+    );
+    for (theirs, ours) in theirs.iter().zip(&documents) {
+        assert_eq!(numbers(theirs), numbers(ours), "{:?}", shown(theirs));
+    }
+}
+
+#[test]
+fn pivot_table_that_excel_lacks_is_exported_as_values_and_reported() {
+    let values = json!([{"column": "Sold", "function": "median"}]);
+    let mut ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": values}));
+    run(&mut ours, json!({"do": "type", "cell": "Sheet2!D1", "text": r#"=GETPIVOTDATA("Sold",A1)"#}));
+    let (file, losses) = to_xlsx(&ours);
+    assert_eq!([LossKind::PivotTables, LossKind::Formulas].map(|kind| losses.count(kind)), [1, 1]);
+
+    let (again, losses) = open(&file);
+    assert!(!is_live(&again) && losses.is_empty());
+    assert_eq!(shown(&again), shown(&ours));
+}
+
+/// Writes a file with a pivot table of the sales by shop, and these cells on its sheet.
+fn foreign_file(cells: &[(u32, u16, &str)]) -> Vec<u8> {
+    let mut file = rust_xlsxwriter::Workbook::new();
+    let data = file.add_worksheet();
+    data.write_row(0, 0, ["Shop", "Item", "Sold"]).unwrap();
+    for ((shop, item, sold), row) in SALES.into_iter().zip(1..) {
+        data.write_row(row, 0, [shop, item]).unwrap().write(row, 2, sold).unwrap();
+    }
+    let table = PivotTable::new()
+        .set_data_source(("Sheet1", 0, 0, 4, 2))
+        .set_layout(PivotTableLayout::Compact)
+        .add_row_field("Shop")
+        .add_value_field(&PivotTableValueField::new("Sold"));
+    let sheet = file.add_worksheet().add_pivot_table(0, 0, &table).unwrap();
+    for (row, col, text) in cells {
+        sheet.write(*row, *col, *text).unwrap();
+    }
+    file.save_to_buffer().unwrap()
+}
+
+#[test]
+fn imported_pivot_table_without_cells_is_calculated_if_it_has_room() {
+    let (document, losses) = open(&foreign_file(&[]));
+    assert_eq!(shown(&document), ["Shop|Sum of Sold", "Bern|2", "Oslo|5", "Rome|13", "Grand Total|20"]);
+    assert!(losses.is_empty());
+
+    let (document, losses) = open(&foreign_file(&[(3, 1, "mine")]));
+    assert!(!is_live(&document));
+    assert_eq!(losses.count(LossKind::PivotTables), 1);
+}
+
+#[test]
+fn imported_pivot_table_keeps_its_values_if_ours_would_differ() {
+    let ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+    // The data changes after the last refresh.
+    let mut original = zip::ZipArchive::new(Cursor::new(to_xlsx(&ours).0)).unwrap();
+    let mut stale = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for index in 0..original.len() {
+        let mut part = original.by_index(index).unwrap();
+        let name = part.name().unwrap().into_owned();
+        let mut xml = String::new();
+        part.read_to_string(&mut xml).unwrap();
+        if name.ends_with("/sheet1.xml") {
+            xml = xml.replace("<v>13</v>", "<v>14</v>");
+        }
+        stale.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        stale.write_all(xml.as_bytes()).unwrap();
+    }
+
+    let (document, losses) = open(&stale.finish().unwrap().into_inner());
+    assert!(!is_live(&document));
+    assert_eq!(losses.count(LossKind::PivotTables), 1);
+    assert_eq!(shown(&document), shown(&ours));
+}
