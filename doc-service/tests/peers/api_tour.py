@@ -126,11 +126,17 @@ def team(call):
     call("list_groups")
     call("remove_group_member", group, ben)
     call("delete_group", group)
-    call("share_folder", "Projects/2026", body={"owner": ana, "workspace": "read"})
-    call("update_folder_sharing", "Projects/2026", body={"people": {ben: "read"}})
+    call("read_sharing", "plan")
+    folder = call("create_folder", body={"name": "Projects"}, token=as_ana)["id"]
+    grant = {"people": {ben: "read"}}
+    assert call("preview_folder_sharing", folder, body={"sharing": grant}, token=as_ana)["gains"]
+    call("update_folder_sharing", folder, body=grant, token=as_ana)
+    call("preview_sharing", "plan", body={"move_to": folder}, token=as_ana)
+    for operation in ["read_folder", "read_folder_sharing"]:
+        call(operation, folder, token=as_ben)
     call("list_folders")
-    call("rename_folder", "Projects/2026", body={"path": "Archive"})
-    call("unshare_folder", "Archive")
+    call("update_folder", folder, body={"name": "Archive"}, token=as_ana)
+    call("delete_folder", folder, token=as_ana)
 
     call("read_usage", ben)
     call("update_member", ben, body={"name": "Ben"})
@@ -138,6 +144,7 @@ def team(call):
     call("confirm_email", ben, body={"code": "1"}, token=as_ben, status=400)
     call("end_session", ben, call("list_sessions", ben)["data"][0]["id"])
     call("remove_member", ben)
+    call("erase_member", ben)
     call("sign_out", token=as_ana)
     # The service has no mail server.
     assert "mail" in call("send_sign_in_link", body={"email": "ana@example.com"}, status=409)["detail"]

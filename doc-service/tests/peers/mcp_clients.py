@@ -64,6 +64,7 @@ def edits_beside_a_user(call, services):
     text = "# Plan\n\nTea on Monday"
     plan = call("create_document", kind="text", title="Plan", content=text)["id"]
     eventually(lambda: [it["id"] for it in call("search", search="monday")["data"]], [plan])
+    equal(call("list_folders")["data"], [])
 
     # The agent has never written this document, so only the read can announce it.
     headers, notes = {"Authorization": f"Bearer {services.admin}"}, {"kind": "text", "id": "notes"}
