@@ -103,6 +103,25 @@ fn pivot_tables_and_their_charts_stay_live_through_xlsx() {
 }
 
 #[test]
+fn filter_treats_new_items_the_same_after_a_round_trip_through_xlsx() {
+    for (items, exclude) in [
+        (json!(["Bern", "Rome"]), true),
+        (json!(["Bern", "Rome"]), false),
+        (json!(["Bern", "Oslo", "Rome"]), false),
+    ] {
+        let filter = json!({"column": "Shop", "items": items, "exclude": exclude});
+        let mut ours = with_pivot_table(
+            json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}], "filters": [filter]}),
+        );
+        let (mut again, _) = open(&to_xlsx(&ours).0);
+        for document in [&mut ours, &mut again] {
+            run(document, json!({"do": "type", "cell": "A2", "text": "Wien"}));
+        }
+        assert_eq!(shown(&again), shown(&ours), "{filter}");
+    }
+}
+
+#[test]
 fn exported_pivot_tables_are_refreshed_to_the_same_results_in_libreoffice() {
     let directory = TestDir::new("pivot-tables");
     let documents = exportable_settings().map(with_pivot_table);

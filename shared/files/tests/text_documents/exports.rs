@@ -35,6 +35,12 @@ fn import_download(files: &[(&str, &str)]) -> Notes {
 }
 
 #[test]
+fn table_footer_comes_last_as_in_a_browser() {
+    let table = "<table><tfoot><tr><td>Total<td>3<tbody><tr><td>Tea<td>3<thead><tr><th>Item<th>Sold</table>";
+    assert_imports("", table, "| Item | Sold |\n| --- | --- |\n| Tea | 3 |\n| Total | 3 |");
+}
+
+#[test]
 fn classes_format_text_like_inline_styles() {
     let css = "@import url('a;b'); /* .c2 {font-weight:700} */ .c1{margin:calc(1px/2);vertical-align:super}\
                .c2{text-decoration:line-through}@media print{.c1{display:none}}";

@@ -439,7 +439,12 @@ impl Normalizer<'_> {
     /// Writes a table, using the first row as the header. Merged cells are split, with the content going into
     /// the first cell.
     fn table<'a>(&mut self, node: &Node<'a>, look: &InlineFormat) -> Result<(), FileError> {
-        let rows = children(node).flat_map(|section| children(&section));
+        // A browser shows the header first and the footer last, wherever they are in the source.
+        let mut sections = Vec::from_iter(children(node));
+        sections.sort_by_key(|section| {
+            (section.tag_name() != Some("thead"), section.tag_name() == Some("tfoot"))
+        });
+        let rows = sections.iter().flat_map(children);
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();
         let is_cell = |node: &Node<'_>| matches!(node.tag_name(), Some("td" | "th"));
         let cells: usize = rows.iter().map(|row| children(row).filter(is_cell).count()).sum();

@@ -18,6 +18,9 @@ use crate::xlsx::layout::range;
 /// Maximum number of items whose manual order is kept.
 const ORDERED_ITEMS_MAX: usize = 100;
 
+/// The attribute that says whether a filter shows the items that are added later.
+const INCLUDE_NEW_ITEMS: &str = "includeNewItemsInFilter";
+
 /// The built-in number formats that values commonly have, by id.
 const BUILT_IN_FORMATS: [(&str, &str); 6] =
     [("1", "0"), ("2", "0.00"), ("3", "#,##0"), ("4", "#,##0.00"), ("9", "0%"), ("10", "0.00%")];
@@ -307,9 +310,12 @@ impl<'a> Reader<'a> {
             let (hidden, mut shown): (Vec<&Element>, Vec<_>) =
                 self.items(index).partition(|it| flag(&it.start, "h"));
             let chosen = page.and_then(|page| number::<usize>(&page.start, "item"));
+            let field = self.fields[index].0;
+            let shows_new_items =
+                field.attribute(INCLUDE_NEW_ITEMS).map(|_| flag(&field.start, INCLUDE_NEW_ITEMS));
             if let Some(chosen) = chosen {
                 shown = vec![self.items(index).nth(chosen)?];
-            } else if hidden.is_empty() {
+            } else if hidden.is_empty() && shows_new_items != Some(false) {
                 let unfiltered = page.and_then(|_| self.column(index));
                 let all =
                     |(col, by)| Field { col, settings: ItemFilter { items: Vec::new(), exclude: true, by } };
@@ -317,7 +323,8 @@ impl<'a> Reader<'a> {
                 continue;
             }
 
-            let exclude = chosen.is_none() && hidden.len() < shown.len();
+            // If the file does not say, the shorter list is the more likely to fit in the formula.
+            let exclude = chosen.is_none() && shows_new_items.unwrap_or(hidden.len() < shown.len());
             let listed = if exclude { hidden } else { shown };
             let items = listed.into_iter().map(|item| self.item_text(index, item)).collect::<Option<_>>()?;
             let (col, by) = self.column(index)?;

@@ -350,6 +350,13 @@ impl Definition {
                  <x v=\"{value}\"/></reference></references></pivotArea></autoSortScope>"
             )
         });
+        let filters = Vec::from_iter(table.filters.iter().filter(|filter| filter.col == col));
+        let start = if filters.is_empty() {
+            start
+        } else {
+            let shows_new_items = filters.iter().all(|filter| filter.settings.exclude);
+            format!(r#"{start} includeNewItemsInFilter="{}""#, u8::from(shows_new_items))
+        };
         format!(
             r#"{start} axis="{axis}" sortType="{order}" defaultSubtotal="{}">{items}{}</pivotField>"#,
             u8::from(has_subtotal),
