@@ -71,9 +71,10 @@ struct Rule {
 
 /// The entry that an allowed action leaves in the audit log.
 enum Logged {
-    /// None. Edits and comments name their author in the document.
+    /// None, because the action neither reveals content nor changes access.
     Never,
-    /// The caller opened the document in this way. It is recorded before they get any content.
+    /// The caller opened the document in this way. It is recorded before they get any content. Edits and
+    /// comments count, because their responses can quote the document.
     AsOpening(&'static str),
     /// This entry, once the action has succeeded.
     OnSuccess(AuditAction),
@@ -168,8 +169,8 @@ impl Action {
             Action::Embed => (Read, AsOpening("live range"), "read a live range"),
             Action::Export => (Read, OnSuccess(Exported), "export and copy"),
             Action::ReadComments => (Comment, AsOpening("API"), "read comments"),
-            Action::Comment => (Comment, Never, "comment and suggest changes"),
-            Action::Edit => (Write, Never, "edit and rename"),
+            Action::Comment => (Comment, AsOpening("API"), "comment and suggest changes"),
+            Action::Edit => (Write, AsOpening("API"), "edit and rename"),
             Action::Move => (Write, OnSuccess(Moved), "move to a folder with the same access"),
             Action::RenameFolder => (Write, OnSuccess(ChangedFolder), "rename a folder"),
             Action::DeleteFolder => (Write, OnSuccess(Deleted), "delete an empty folder"),
@@ -259,7 +260,7 @@ impl Auth {
         };
 
         let pending = match rule.logged {
-            Logged::AsOpening(way) if claims.identity.is_some() => {
+            Logged::AsOpening(way) if claims.identity.is_some() && document.is_some() => {
                 self.audit.record(claims, AuditAction::Opened, document, way).await;
                 None
             }

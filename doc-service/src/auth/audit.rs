@@ -74,6 +74,11 @@ impl Audit {
         self.record(&claims, AuditAction::SignInFailed, None, reason).await;
     }
 
+    /// Records that the rules for folders have rejected a request, which the caller's role had allowed.
+    pub async fn record_denial(&self, claims: &Claims, document: Option<&DocumentId>, reason: impl ToString) {
+        self.record(claims, AuditAction::Denied, document, reason).await;
+    }
+
     /// Records an action of the caller.
     pub(super) async fn record(
         &self,

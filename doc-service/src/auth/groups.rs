@@ -76,7 +76,7 @@ impl Team {
         Ok(old)
     }
 
-    /// Adds a member to a group, or removes them. Returns the names of both.
+    /// Adds a member to a group, or removes them. Returns the names of both, unless nothing has changed.
     ///
     /// # Errors
     ///
@@ -86,20 +86,16 @@ impl Team {
         id: &str,
         member: &str,
         belongs: bool,
-    ) -> Result<(String, String), MemberError> {
+    ) -> Result<Option<(String, String)>, MemberError> {
         let group = self.groups.get(id).cloned().ok_or(MemberError::UnknownGroup)?;
         if group.provider_group.is_some() {
             return Err(conflict(format!("the identity provider decides who belongs to {}", group.name)));
         }
         let account = self.account(member)?;
         let mut groups = account.member.groups.clone();
-        if belongs {
-            groups.insert(group.id);
-        } else {
-            groups.remove(id);
-        }
+        let has_changed = if belongs { groups.insert(group.id) } else { groups.remove(id) };
         account.set_groups(groups);
-        Ok((group.name, account.member.name.clone()))
+        Ok(has_changed.then(|| (group.name, account.member.name.clone())))
     }
 
     /// Makes a member belong to exactly those of the provider's groups that it has named.

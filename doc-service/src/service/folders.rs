@@ -8,6 +8,7 @@ use rustidocs_catalog::Catalog;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_runtime::client::{ClientError, Command};
 use rustidocs_runtime::time::{Duration, sleep};
+use shared::error_code::ErrorCode;
 use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::DocumentId;
 
@@ -71,7 +72,8 @@ impl Service {
         let (places, tree) = if metas.iter().all(|meta| meta.folder.is_empty() && meta.folder_id.is_empty()) {
             Default::default()
         } else {
-            self.auth.folders.update(find_places).await?
+            let found = self.auth.folders.update(find_places).await.map_err(CatalogError::from);
+            self.audit_denial(claims, None, found).await?
         };
 
         for (index, meta) in metas.iter_mut().enumerate() {
@@ -84,6 +86,26 @@ impl Service {
             }
         }
         Ok(())
+    }
+
+    /// Passes on the outcome of a change to the folders, and records it in the audit log if it is a denial.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error in `outcome`.
+    pub async fn audit_denial<T>(
+        &self,
+        claims: &Claims,
+        document: Option<&DocumentId>,
+        outcome: Result<T, CatalogError>,
+    ) -> Result<T, CatalogError> {
+        let reason = match outcome.as_ref().err().map(CatalogError::code) {
+            Some(ErrorCode::FolderAccess) => "add to or change a folder",
+            Some(ErrorCode::MoveChangesAccess { .. }) => "move to a folder with other access",
+            _ => return outcome,
+        };
+        self.auth.audit.record_denial(claims, document, reason).await;
+        outcome
     }
 
     /// Returns a document's metadata as the caller may see it. Guests learn nothing about the team.

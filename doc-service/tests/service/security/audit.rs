@@ -4,7 +4,13 @@ use rustidocs_runtime::testing::wait;
 use serde_json::{Value, json};
 
 use crate::support::http::send;
-use crate::support::team::start_fixture;
+use crate::support::team::{TestUser, start_fixture};
+
+/// Creates a document that has no entries in the log yet.
+fn create_unopened(owner: &TestUser) -> String {
+    let created = owner.request("POST /documents", json!({ "kind": "text", "content": "Salaries" }));
+    created["id"].as_str().unwrap().to_owned()
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
@@ -23,7 +29,7 @@ async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
         );
     }
     let actions = |query: &str| root.list_field(&format!("/audit?{query}"), "action");
-    wait::until("the opening is recorded", || actions(&format!("document={other}")) == ["opened"]);
+    wait::until("the opening is recorded", || actions(&format!("document={other}")) == ["opened"; 2]);
     let by_guest = actions(&format!("user={}&document={id}", guest.id));
     assert_eq!((by_guest.len(), by_guest.last()), (21, Some(&json!("opened"))));
     assert!(actions("").contains(&json!("added_webhook")));
@@ -48,7 +54,7 @@ fn every_way_to_read_a_document_is_recorded_but_its_title_is_not() {
         ("references", "opened"),
         ("roots", "opened"),
     ] {
-        let id = ana.create_text("Salaries", "text");
+        let id = create_unopened(&ana);
         let actions = || root.list_field(&format!("/audit?document={id}"), "action");
         ana.get(&format!("/documents/{id}"));
         ana.get(&format!("/documents/{id}/access"));
@@ -58,10 +64,47 @@ fn every_way_to_read_a_document_is_recorded_but_its_title_is_not() {
 }
 
 #[test]
+fn edits_and_comments_count_as_opening_because_their_responses_can_quote_the_document() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    for (path, body) in [
+        ("comments", json!({ "do": "add", "find": "Salaries", "text": "Sure?" })),
+        ("commands", json!({ "commands": [{ "do": "replace", "find": "Bonus", "with": "" }] })),
+    ] {
+        let id = create_unopened(&ana);
+        ana.status(&format!("POST /documents/{id}/{path}"), body);
+        wait::until(path, || root.list_field(&format!("/audit?document={id}"), "action") == ["opened"]);
+    }
+}
+
+#[test]
+fn request_that_changes_nothing_leaves_no_entry() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let group = root.request("POST /groups", json!({ "name": "Finance" }))["id"].take();
+    let before = root.list_field("/audit", "action");
+    root.request(&format!("DELETE /groups/{}/members/{}", group.as_str().unwrap(), ana.id), Value::Null);
+    root.request(&format!("DELETE /members/{}/sessions/unknown", ana.id), Value::Null);
+    assert_eq!(root.list_field("/audit", "action"), before);
+}
+
+#[test]
+fn move_that_would_change_access_is_recorded_as_denied() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));
+    let id = create_unopened(&ana);
+    ana.share_with_all(&id);
+    let own = json!({ "folder_id": eve.create_folder("Mine", "private") });
+    assert_eq!(eve.status(&format!("PATCH /documents/{id}"), own), 403);
+    let actions = || root.list_field(&format!("/audit?user={}&document={id}", eve.id), "action");
+    wait::until("the denial is recorded", || actions().contains(&json!("denied")));
+}
+
+#[test]
 fn only_changes_that_succeed_are_recorded_and_the_trash_records_denials() {
     let (_stage, root) = start_fixture(&[]);
     let [ana, eve] = ["Ana", "Eve"].map(|name| root.add_member(name, "write"));
-    let id = ana.create_text("Salaries", "text");
+    let id = create_unopened(&ana);
     let actions = || root.list_field(&format!("/audit?document={id}"), "action");
     let share_with_stranger = json!({ "people": { "nobody": "read" } });
     assert!(ana.status(&format!("PATCH /documents/{id}/sharing"), share_with_stranger) >= 400);

@@ -331,7 +331,8 @@ async fn move_document(
         };
         tree.move_document(claims, role.ok_or_else(FolderError::no_access)?, meta, &place, &ownerless)
     };
-    let (moved, _) = service.auth.folders.update(plan).await.map_err(CatalogError::from)?;
+    let planned = service.auth.folders.update(plan).await.map_err(CatalogError::from);
+    let (moved, _) = service.audit_denial(claims, Some(&meta.id), planned).await?;
     let moved = service.set_access(meta, moved, claims).await?;
     service.keep_folder(&moved).await;
     let detail = format!("{} → {}/", moved.title, moved.folder);

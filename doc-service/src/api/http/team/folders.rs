@@ -157,7 +157,8 @@ pub async fn update(
         }
         Ok(old_path)
     };
-    let (old_path, tree) = service.change_folder_access(change).await?;
+    let changed = service.change_folder_access(change).await;
+    let (old_path, tree) = service.audit_denial(&claims, None, changed).await?;
     service.announce_folders(&tree, &Place::Folder(id.clone()));
     approval.done(format!("{old_path}/ → {}/", tree.path(&id))).await;
     let folder = tree.describe(&id, tree.role(&claims, &id).unwrap_or(approval.role));

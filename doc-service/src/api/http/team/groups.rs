@@ -173,10 +173,13 @@ async fn set_membership(
 ) -> HttpResult<StatusCode> {
     let approval = service.auth.authorize(claims, Action::ChangeGroup, Resource::Team).await?;
     let Path((id, member)) = path?;
-    let (group, member) =
-        service.auth.members.update(|team| team.set_membership(&id, &member, belongs)).await?;
+    let changed = service.auth.members.update(|team| team.set_membership(&id, &member, belongs)).await?;
     let change = if belongs { "added" } else { "removed" };
-    announce(service, &approval, format!("{group} ({change} {member})")).await;
+    match changed {
+        Some((group, member)) => announce(service, &approval, format!("{group} ({change} {member})")).await,
+        // An earlier attempt may have failed before it reached the open connections.
+        None => service.auth.broadcast_permission_change(PermissionChange::All).await,
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -258,13 +258,15 @@ async fn end_session(service: &Service, by: &Claims, id: &str, session: &str) ->
         let is_way_back = |pass: &MemberCredential| {
             pass.by.as_deref() == Some(id) || pass.token.as_ref().is_some_and(|it| it.session == session)
         };
+        let count = account.passes.len();
         account.passes.retain(|other, pass| other != session && (is_own || !is_way_back(pass)));
-        Ok(account.member.name.clone())
+        Ok((account.passes.len() < count).then(|| account.member.name.clone()))
     };
-    let name = service.auth.members.update(end).await?;
+    let ended = service.auth.members.update(end).await?;
     service.auth.broadcast_permission_change(PermissionChange::Sessions(id.to_owned())).await;
-    let detail = if by.member() == Some(id) { String::new() } else { name };
-    approval.done(detail).await;
+    if let Some(name) = ended {
+        approval.done(if by.member() == Some(id) { "" } else { &name }).await;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 
