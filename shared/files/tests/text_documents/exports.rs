@@ -37,7 +37,7 @@ fn import_download(files: &[(&str, &str)]) -> Notes {
 #[test]
 fn table_footer_comes_last_as_in_a_browser() {
     let table = "<table><tfoot><tr><td>Total<td>3<tbody><tr><td>Tea<td>3<thead><tr><th>Item<th>Sold</table>";
-    assert_imports("", table, "| Item | Sold |\n| --- | --- |\n| Tea | 3 |\n| Total | 3 |");
+    assert_imports("", table, "| Item  | Sold |\n| ----- | ---- |\n| Tea   | 3    |\n| Total | 3    |");
 }
 
 #[test]
