@@ -206,7 +206,8 @@ impl DocumentFinder {
         if wanted.folders.as_ref().is_some_and(Vec::is_empty) {
             return Ok(Vec::new());
         }
-        let (workspace, query) = (self.workspace(&wanted.workspace), fold(wanted.search.trim()));
+        let workspace = self.workspace(&wanted.workspace);
+        let query = fold(wanted.search.trim());
         let needs_links = wanted.tags.iter().flatten().any(|it| it.starts_with(tags::LINKS_TO));
         let mut mirror = if query.is_empty() && !needs_links { &workspace.list } else { &workspace.text };
         let only_shared = wanted.view == DocumentListView::Shared;

@@ -49,7 +49,8 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Ok(())
     })?;
     losses.add(LossKind::RichTexts, rich_texts);
-    let (main, theme) = (WorkbookPart::read(&mut package, &mut losses)?, Theme::read(&mut package)?);
+    let main = WorkbookPart::read(&mut package, &mut losses)?;
+    let theme = Theme::read(&mut package)?;
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(to_file_error)?;
     let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let mut across = BTreeSet::new();

@@ -27,7 +27,7 @@ use crate::ui::{controls, weak};
 /// How long changes are batched before the charts are redrawn.
 const DRAW_WAIT: Duration = Duration::from_millis(50);
 
-/// How long the grid takes to get its new size.
+/// Time allowed for the grid to be resized.
 const RESIZE_WAIT: Duration = Duration::from_millis(100);
 
 /// Name of the menu's action group.
