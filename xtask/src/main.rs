@@ -60,6 +60,7 @@ cargo xtask COMMAND
   test --s3             part of --all: versions and backups against MinIO, SeaweedFS and Garage
   test --openapi        part of --all: check the API against its description with schemathesis
   test --upgrade REV    upgrades three servers from that commit to this one while users type
+  test --soak MINUTES   runs three servers with users, scripts and faults, and watches for leaks
   test --pairs          part of --all: 100,000 pairs of concurrent spreadsheet actions
   test --peers          part of --all: real rich text editors, MCP clients and generated API clients
   test --programs       part of --all: BullMQ, Celery and other Redis-based software against our node

@@ -57,6 +57,8 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         [flag, targets @ ..] if flag == "--fuzz" => return fuzz::test(targets),
         [flag, revision] if flag == "--upgrade" => return upgrade::test(revision),
         [flag] if flag == "--upgrade" => return Err("--upgrade requires the commit to upgrade from".into()),
+        [flag, minutes] if flag == "--soak" => return soak(minutes),
+        [flag] if flag == "--soak" => return Err("--soak requires a number of minutes".into()),
         [flag] if flag == "--other-servers" => (Purpose::SystemTests, test_against_other_servers),
         [flag] if flag == "--openapi" => (Purpose::SystemTests, openapi::test),
         [flag] if flag == "--peers" => (Purpose::SystemTests, openapi::test_peers),
@@ -178,6 +180,15 @@ fn test_pairs() -> TaskResult {
     }
     cargo.env("PAIRS_ROUNDS", DEEP_PAIR_ROUNDS).env(seed::VARIABLE, seed::fresh()?.to_string());
     cargo.args(["--", "--nocapture"]).run()
+}
+
+/// Runs three servers under load, with a fault every few minutes.
+fn soak(minutes: &str) -> TaskResult {
+    let minutes: u64 =
+        minutes.parse().map_err(|_| format!("--soak requires a number of minutes, but got '{minutes}'"))?;
+    prepare(Purpose::SystemTests)?;
+    let mut nextest = nightly_nextest("test(machines::soak::nothing_is_lost)")?;
+    nextest.arg("--no-capture").env("RUSTIDOCS_SECONDS", minutes.saturating_mul(60).to_string()).run()
 }
 
 /// Runs service tests against Valkey and a recent Redis.

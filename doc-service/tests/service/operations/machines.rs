@@ -5,6 +5,7 @@ mod lost_disk;
 mod partial_failures;
 mod rolling_upgrade;
 mod silent_machine;
+mod soak;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,10 +42,37 @@ struct TypingRecord {
     longest_wait: Duration,
 }
 
+impl TypingRecord {
+    fn word_count(&self) -> usize {
+        self.saved.iter().map(Vec::len).sum()
+    }
+}
+
+/// The documents that the simulated users type in, and their speed.
+#[derive(Clone)]
+struct Typing {
+    documents: [String; DOCUMENTS.len()],
+    /// The pause after each word.
+    pause: Duration,
+}
+
+impl Default for Typing {
+    fn default() -> Typing {
+        Typing { documents: DOCUMENTS.map(str::to_owned), pause: TYPING_PAUSE }
+    }
+}
+
+impl Typing {
+    fn document_of(&self, person: usize) -> &str {
+        &self.documents[person % self.documents.len()]
+    }
+}
+
 struct Deployment {
     services: [Option<Process>; 4],
     servers: Servers,
     token: String,
+    typing: Typing,
     record: Arc<Mutex<TypingRecord>>,
     is_done: Arc<AtomicBool>,
     people: JoinSet<()>,
@@ -62,8 +90,8 @@ impl Deployment {
         let services = [Some(servers.start_server(0, start)), None, None, None];
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
-        let (record, is_done, people) = Default::default();
-        Deployment { services, servers, token, record, is_done, people, runtime }
+        let (typing, record, is_done, people) = Default::default();
+        Deployment { services, servers, token, typing, record, is_done, people, runtime }
     }
 
     /// Starts with a document on a single machine, prepares that machine for a cluster, and lets users type.
@@ -81,8 +109,9 @@ impl Deployment {
     fn add_typists(&mut self) {
         for person in 0..PEOPLE {
             let addresses = (0..4).map(|machine| self.address(machine)).collect();
+            let path = format!("{}?saved=1&token={}", self.typing.document_of(person), self.token);
             let typing =
-                write(person, addresses, self.token.clone(), self.record.clone(), self.is_done.clone());
+                write(person, addresses, path, self.typing.pause, self.record.clone(), self.is_done.clone());
             self.people.spawn_on(typing, self.runtime.handle());
         }
     }
@@ -211,17 +240,27 @@ impl Deployment {
         assert_eq!(record.closed, [], "{what}");
     }
 
-    fn assert_nothing_is_lost(mut self, machine: u8) {
+    /// Waits for the users to stop, and returns what they have saved.
+    fn stop_typing(&mut self) -> TypingRecord {
         self.is_done.store(true, Ordering::Relaxed);
         self.runtime.block_on(std::mem::take(&mut self.people).join_all());
-        let record = self.record.lock();
+        self.is_done.store(false, Ordering::Relaxed);
+        std::mem::take(&mut self.record.lock())
+    }
+
+    fn assert_nothing_is_lost(mut self, machine: u8) {
+        let record = self.stop_typing();
+        self.assert_words_are_stored(machine, &self.typing, &record);
+        println!("all {} saved words are there", record.word_count());
+    }
+
+    fn assert_words_are_stored(&self, machine: u8, typing: &Typing, record: &TypingRecord) {
         for (person, message) in record.saved.iter().enumerate() {
-            let id = DOCUMENTS[person % DOCUMENTS.len()];
+            let id = typing.document_of(person);
             let text = self.request(machine, &format!("GET /documents/{id}/content?as=text"), None).body;
             let lost: Vec<_> = message.iter().filter(|word| text.matches(*word).count() != 1).collect();
             assert!(lost.is_empty(), "{id} has missing or duplicated words: {lost:?}");
         }
-        println!("all {} saved words are there", record.saved.iter().map(Vec::len).sum::<usize>());
     }
 }
 
@@ -251,11 +290,11 @@ fn count_linked_replicas(report: &serde_json::Value) -> usize {
 async fn write(
     person: usize,
     addresses: Vec<String>,
-    token: String,
+    path: String,
+    pause: Duration,
     record: Arc<Mutex<TypingRecord>>,
     is_done: Arc<AtomicBool>,
 ) {
-    let path = format!("{}?saved=1&token={token}", DOCUMENTS[person % DOCUMENTS.len()]);
     let mut number = 0;
     for machine in (0..addresses.len()).cycle().skip(person) {
         if is_done.load(Ordering::Relaxed) {
@@ -286,7 +325,7 @@ async fn write(
             if is_done.load(Ordering::Relaxed) {
                 return;
             }
-            sleep(TYPING_PAUSE).await;
+            sleep(pause).await;
         }
     }
 }
