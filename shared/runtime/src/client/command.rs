@@ -3,7 +3,6 @@
 use bytes::{Bytes, BytesMut};
 
 use super::address::Address;
-use crate::time::Duration;
 use shared::resp::write;
 use shared::slot::Slot;
 
@@ -22,8 +21,6 @@ pub struct Command {
     count: usize,
     pub(super) route: Route,
     is_marked_idempotent: bool,
-    /// How long the command can block on the server.
-    pub(super) blocks: Duration,
 }
 
 /// The destination of a command.
@@ -48,7 +45,6 @@ impl Command {
             count: 0,
             route: Route::Any,
             is_marked_idempotent: false,
-            blocks: Duration::ZERO,
         };
         command.arg(name)
     }
@@ -90,15 +86,6 @@ impl Command {
     /// Returns true if the command can be resent after its reply was lost.
     pub(super) fn is_idempotent(&self) -> bool {
         self.is_marked_idempotent || READS.binary_search(&self.name.as_str()).is_ok()
-    }
-
-    /// Allows the command to block on the server for the given duration (`XREAD BLOCK`), in addition to the
-    /// configured timeouts. Blocking commands share a separate connection so that they do not delay other
-    /// commands.
-    #[must_use]
-    pub fn blocking_for(mut self, time: Duration) -> Command {
-        self.blocks = time;
-        self
     }
 
     /// Routes the command to this node, regardless of its keys.

@@ -42,7 +42,6 @@ pub(crate) struct Payload {
     shape: PayloadKind,
     route: Route,
     idempotent: bool,
-    blocks: Duration,
 }
 
 /// How a payload's commands are grouped.
@@ -89,7 +88,7 @@ impl Payload {
     /// Creates a single-command payload.
     pub(crate) fn command(command: &Command) -> Payload {
         let payload = Payload::new(PayloadKind::Series, command.route.clone(), command.to_request(), 1);
-        Payload { idempotent: command.is_idempotent(), blocks: command.blocks, ..payload }
+        Payload { idempotent: command.is_idempotent(), ..payload }
     }
 
     /// Wraps these commands in MULTI and EXEC, sent as one batch to the slot's owner.
@@ -110,7 +109,7 @@ impl Payload {
     }
 
     fn new(shape: PayloadKind, route: Route, bytes: Bytes, replies: usize) -> Payload {
-        Payload { bytes, replies, shape, route, idempotent: true, blocks: Duration::ZERO }
+        Payload { bytes, replies, shape, route, idempotent: true }
     }
 
     /// Creates a payload of read-only commands, sent as one batch to the slot's owner.
@@ -130,7 +129,7 @@ impl Payload {
             self.bytes.clone()
         };
         let replies = self.replies + usize::from(asking);
-        LinkRequest { bytes, replies, timeout: timeout + self.blocks, only_on: None }
+        LinkRequest { bytes, replies, timeout, only_on: None }
     }
 }
 
@@ -162,7 +161,7 @@ impl Core {
         payload: &Payload,
         lanes: &E,
     ) -> Result<DeliveryResult<E::Guard>, ClientError> {
-        self.deliver_until(payload, lanes, Instant::now() + self.config.call_deadline + payload.blocks).await
+        self.deliver_until(payload, lanes, Instant::now() + self.config.call_deadline).await
     }
 
     /// Like [`Core::deliver`], with a custom deadline.

@@ -81,8 +81,7 @@ impl Client {
     /// [`ClientError::Deadline`] if no node executes the command in time, or [`ClientError::Unknown`] if the
     /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
-        let lane = if command.blocks.is_zero() { Lane::Calls } else { Lane::Blocking };
-        let delivered = self.core.deliver(&Payload::command(&command), &lane).await?;
+        let delivered = self.core.deliver(&Payload::command(&command), &Lane::Calls).await?;
         Ok(delivered.values.into_iter().next().unwrap_or(Value::Null))
     }
 

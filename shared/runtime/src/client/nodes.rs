@@ -17,8 +17,6 @@ use super::slot_map::SlotMap;
 pub(crate) enum Lane {
     /// Regular calls.
     Calls,
-    /// The connection for blocking commands. It is kept separate so that they do not delay other commands.
-    Blocking,
     /// Document edits. There are two connections, so edits can continue on one while a durability barrier
     /// blocks the other.
     Publish(u8),

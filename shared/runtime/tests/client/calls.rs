@@ -275,27 +275,6 @@ fn falls_back_to_resp2_when_resp3_is_unsupported() {
     });
 }
 
-#[test]
-fn blocking_call_does_not_delay_others() {
-    let folder = TestDir::new("alone");
-    let node = TestNode::start_redis(folder.path(), &[]);
-    run(async {
-        let client = standalone_client(&node).await;
-        let pop = Command::new("BLPOP").key("list").arg("20").blocking_for(Duration::from_secs(20));
-        let blocked = tokio::spawn({
-            let client = client.clone();
-            async move { client.call(pop).await }
-        });
-        rustidocs_runtime::testing::wait::until_async("the call blocks", || async {
-            let info = client.call(Command::new("INFO").arg("clients")).await.unwrap();
-            info.as_str().unwrap().contains("blocked_clients:1")
-        })
-        .await;
-        client.call(Command::new("RPUSH").key("list").arg("x")).await.unwrap();
-        assert_eq!(blocked.await.unwrap().unwrap().elements().unwrap()[1].as_str(), Some("x"));
-    });
-}
-
 /// Kills a primary permanently. Its replica is promoted, and calls and subscriptions continue on the new
 /// primary.
 #[test]
