@@ -23,6 +23,8 @@ pub struct CommandOutcome {
     pub new_sheet: Option<SheetId>,
     /// The id of the chart that the command added.
     pub new_chart: Option<String>,
+    /// The id of the conditional format that the command added.
+    pub new_rule: Option<String>,
     /// The sheet and the first cell of the pivot table that the command added.
     pub new_pivot_table: Option<(SheetId, Position)>,
     /// The number of records that an upsert added.

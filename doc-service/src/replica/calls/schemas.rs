@@ -62,6 +62,8 @@ pub struct CommandResult {
     pub sheet: Option<String>,
     /// The id of a new chart.
     pub chart: Option<String>,
+    /// The id of a new conditional format.
+    pub rule: Option<String>,
     /// The first cell of a new pivot table.
     pub pivot_table: Option<String>,
     /// Number of text matches the command applied to, or of operations in a patch.

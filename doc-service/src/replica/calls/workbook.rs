@@ -224,6 +224,7 @@ impl ScratchWorkbook {
             pivot_table: pivot_table.map(|(sheet, at)| address::qualified(sheet, CellRange::cell(at))),
             added: outcome.added,
             chart: outcome.new_chart,
+            rule: outcome.new_rule,
             sheet: new_sheet.map(|sheet| sheet.name().to_owned()),
             ..CommandResult::default()
         };

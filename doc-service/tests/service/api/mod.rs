@@ -224,6 +224,17 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
 }
 
 #[test]
+fn conditional_format_can_be_removed_with_the_id_that_adding_it_returns() {
+    let stage = setup();
+    let run =
+        |command: Value| write(&stage.service, "shop/commands", &[], json!({ "commands": [command] })).json();
+    let rule = json!({ "do": "add_rule", "range": "A1", "test": "empty", "operands": [], "style": { "bold": true } });
+    let added = run(rule);
+    let removed = run(json!({ "do": "remove_rule", "rule": added["results"][0]["rule"] }));
+    assert!(removed["revision"].is_string() && removed["revision"] != added["revision"], "{removed}");
+}
+
+#[test]
 fn file_upload_replaces_spreadsheet() {
     let (stage, folder) = (setup(), TestDir::new("api"));
     let service = &stage.service;

@@ -36,7 +36,7 @@ export type ColumnRef = string | { name: string }
   | { index: Index }
 export type Command = (Operation) & ({ sheet?: string })
 export type CommandEnvelope = { base?: string | null, commands: Array<AnyCommand>, idempotency_key?: string | null, if_match?: string | null, locale?: string | null }
-export type CommandResult = { added?: number | null, chart?: string | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, pivot_table?: string | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, unlisted?: boolean | null }
+export type CommandResult = { added?: number | null, chart?: string | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, pivot_table?: string | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, rule?: string | null, sheet?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult>, revision: string }
 export type Comment = { author: Author, edited?: boolean, id: string, imported?: boolean, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: Timestamp }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }

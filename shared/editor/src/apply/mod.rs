@@ -166,7 +166,8 @@ impl Execution<'_> {
             Operation::AddRule { range, test, operands, style } => {
                 let operands: Vec<&str> = operands.iter().map(String::as_str).collect();
                 let rule = Rule::from_input(test, &operands, style.into_style()?, &self.user.context);
-                SheetAction::AddRule(scope.range(&range)?, Box::new(rule.ok_or(EditError::Condition)?))
+                let range = scope.range(&range)?;
+                return self.add_rule(range, rule.ok_or(EditError::Condition)?);
             }
             Operation::RemoveRule { rule } => SheetAction::RemoveRule(rule),
 

@@ -4,6 +4,7 @@ use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::data::search::{Replacement, SearchQuery};
+use rustidocs_sheet::style::rules::Rule;
 use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, ChartKind, EditError, PasteMode, Position, Selection, formula,
 };
@@ -394,6 +395,18 @@ impl Execution<'_> {
             let changed = self.perform(&SheetAction::Chart(ChartAction::Change(id, Box::new(change))))?;
             outcome.edit.extend(changed.edit);
         }
+        Ok(outcome)
+    }
+
+    pub(super) fn add_rule(
+        &mut self,
+        range: CellRange,
+        rule: Rule,
+    ) -> Result<CommandOutcome, CommandRejection> {
+        let before = Vec::from_iter(self.scope()?.sheet.rules().iter().map(|rule| rule.id.clone()));
+        let mut outcome = self.perform(&SheetAction::AddRule(range, Box::new(rule)))?;
+        let added = self.scope()?.sheet.rules().iter().find(|rule| !before.contains(&rule.id));
+        outcome.new_rule = added.map(|rule| rule.id.to_string());
         Ok(outcome)
     }
 }
