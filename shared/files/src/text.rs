@@ -42,6 +42,9 @@ const FITTED_PIXELS_MAX: f64 = 400.0;
 /// The words that head a column of postal codes.
 const POSTAL_HEADERS: &str = "zip zipcode postal postalcode postcode plz postleitzahl";
 
+/// The words that head a column of other codes.
+const CODE_HEADERS: &str = "article chapter clause code id part ref reference release section sku version";
+
 /// The dialect of a delimited text file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CsvDialect {
@@ -128,8 +131,9 @@ pub(super) fn read(
     let (mut styles, mut places) = (Vec::new(), HashMap::new());
     let (mut cells, mut looks) = (Vec::with_capacity(typed.len()), Vec::new());
     let codes = code_columns(&fields);
+    let ambiguous = columns_of_ambiguous_codes(&fields);
     for ((at, field), mut typed) in fields.iter().zip(typed) {
-        if codes.contains(&at.col) && is_digits(field) {
+        if codes.contains(&at.col) && is_digits(field) || ambiguous.contains(&at.col) {
             typed = CellInput::Text(field.to_string());
         }
         if let CellInput::Number(_, Some(format)) = &typed {
@@ -179,6 +183,42 @@ fn code_columns(fields: &[(Position, Cow<'_, str>)]) -> BTreeSet<usize> {
     }
     codes.extend(padded.into_iter().filter(|col| lengths.get(col).is_some_and(|it| it.len() == 1)));
     codes
+}
+
+/// Returns the columns in which a code such as `1E5` or `1.10` would turn into a different number. Either the
+/// header says that they hold codes, or another code such as `2B7` or `1.2.3` does.
+fn columns_of_ambiguous_codes(fields: &[(Position, Cow<'_, str>)]) -> BTreeSet<usize> {
+    /// The character between a code's groups of digits.
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+    enum Joint {
+        Letter,
+        Period,
+    }
+
+    let mut ambiguous = BTreeSet::new();
+    let mut evident = BTreeSet::new();
+    for (at, field) in fields {
+        let is_joined_by =
+            |joint: fn(char) -> bool| field.contains(joint) && field.split(joint).all(is_digits);
+        if is_joined_by(|it| it.is_ascii_alphabetic()) {
+            let found = if field.parse::<f64>().is_ok() { &mut ambiguous } else { &mut evident };
+            found.insert((at.col, Joint::Letter));
+        } else if is_joined_by(|it| it == '.') {
+            // `1.234.567` is a number in many countries.
+            let groups = || field.split('.').skip(1);
+            if groups().count() > 1 && groups().any(|group| group.len() != 3) {
+                evident.insert((at.col, Joint::Period));
+            } else if groups().count() == 1 && field.ends_with('0') {
+                ambiguous.insert((at.col, Joint::Period));
+            }
+        } else if at.row == 0 {
+            let last_word = field.rsplit(|it: char| !it.is_alphabetic()).find(|word| !word.is_empty());
+            if last_word.is_some_and(|word| is_listed(CODE_HEADERS, &word.to_lowercase())) {
+                evident.extend([(at.col, Joint::Letter), (at.col, Joint::Period)]);
+            }
+        }
+    }
+    ambiguous.intersection(&evident).map(|(col, _)| *col).collect()
 }
 
 fn is_digits(field: &str) -> bool {
@@ -394,6 +434,15 @@ mod tests {
         let (book, _) = read(file, None, &Locale::default()).unwrap();
         let last_row = book.sheets[0].cells[8..].iter().map(|it| matches!(it.value, CellInput::Text(_)));
         assert_eq!(last_row.collect::<Vec<_>>(), [true, true, false, false]);
+    }
+
+    #[test]
+    fn codes_that_look_like_numbers_keep_their_spelling() {
+        let file = b"Lot,Part ID,Build,Version,Price,Dose,Id\n\
+                     2B7,12,1.2.3,1.9,1.9,2E3,7\n1E5,1E5,1.10,1.10,1.10,1E5,8";
+        let (book, _) = read(file, None, &Locale::default()).unwrap();
+        let is_text = book.sheets[0].cells[7..].iter().map(|it| matches!(it.value, CellInput::Text(_)));
+        assert_eq!(is_text.collect::<Vec<_>>(), [true, true, true, true, false, false, false].repeat(2));
     }
 
     #[test]

@@ -49,6 +49,15 @@ fn classes_format_text_like_inline_styles() {
 }
 
 #[test]
+fn line_breaks_that_a_style_preserves_are_kept() {
+    let with_tags = import_page("", "<p>12<br><b>34</b><br>56</p><p>7 8</p>").0;
+    for style in ["pre-wrap", "pre-line", "break-spaces"] {
+        let css = format!("body{{white-space:{style}}} .a{{white-space:normal}}");
+        assert_imports(&css, "\n<p>\n12\n<b>34</b>\n56\n</p>\n<p class=a>7\n8</p>", &with_tags);
+    }
+}
+
+#[test]
 fn style_of_a_row_or_list_applies_to_its_text() {
     let css = "@layer page{.a{text-decoration:line-through}}";
     let body = "<table><tr><td>a<td>b<tr class=a><td>9<td>7</table><ul class='a lst-kix_a-0'><li>c</ul>";

@@ -26,6 +26,8 @@ pub(super) struct InlineFormat {
     pub(super) is_highlighted: bool,
     /// True for superscript, false for subscript.
     pub(super) is_raised: Option<bool>,
+    /// True if line breaks in the source are displayed.
+    pub(super) keeps_line_breaks: bool,
     /// True in headings and table headers, which are already bold.
     is_title: bool,
     /// True in a finished task, whose checkbox replaces the line through it.
@@ -46,6 +48,7 @@ pub(super) struct ElementStyle {
     is_raised: Option<bool>,
     /// True for monospaced text that does not wrap.
     pub(super) is_source: bool,
+    keeps_line_breaks: Option<bool>,
     /// True if the style makes the element a block.
     pub(super) is_block: bool,
     /// True for a box within a line.
@@ -83,6 +86,7 @@ impl InlineFormat {
                 || style.is_highlighted
                 || tag == "mark" && !style.is_transparent,
             is_raised: style.is_raised.or(self.is_raised),
+            keeps_line_breaks: style.keeps_line_breaks.unwrap_or(self.keeps_line_breaks),
             is_title: self.is_title,
             is_done: self.is_done,
         }
@@ -170,7 +174,11 @@ impl ElementStyle {
             }
             ("display", "block" | "flex" | "grid" | "list-item") => self.is_block = is_inline,
             ("display", "inline-block" | "inline-flex") => self.is_box = true,
-            ("white-space", _) => self.is_source = value == "pre",
+            ("white-space", _) => {
+                self.is_source = value == "pre";
+                self.keeps_line_breaks = Some(value.starts_with("pre") || value == "break-spaces");
+            }
+            ("white-space-collapse", _) => self.keeps_line_breaks = Some(value != "collapse"),
             ("background-color", _) => self.is_transparent = matches!(value, "transparent" | "none"),
             (_, "none" | "normal" | "initial" | "unset" | "auto") => {}
             ("text-transform", _) => self.losses.push(LossKind::Capitals),

@@ -75,6 +75,19 @@ impl HtmlWriter {
     }
 
     pub(super) fn write_text(&mut self, text: &str, look: &InlineFormat) {
+        if !look.keeps_line_breaks {
+            return self.write_line(text, look);
+        }
+        for (index, line) in text.split('\n').enumerate() {
+            // Before any text, a line break is only the indentation of the source.
+            if index > 0 && self.has_text {
+                self.line_break();
+            }
+            self.write_line(line, look);
+        }
+    }
+
+    fn write_line(&mut self, text: &str, look: &InlineFormat) {
         for part in text.split_inclusive(is_mark) {
             self.write_formatted(part.trim_end_matches(is_mark), look);
             match part.chars().next_back().filter(|it| is_mark(*it)) {
