@@ -70,6 +70,25 @@ fn source_leaves_out_totals_and_grows_with_its_list_or_table() {
 }
 
 #[test]
+fn record_next_to_a_total_is_part_of_the_source() {
+    let mut book = sales();
+    book.run(type_in("E6", "=SUM(C2:C5)"));
+    book.run(insert_by_shop());
+    assert_eq!(book.shown(), BY_SHOP);
+}
+
+#[test]
+fn getpivotdata_tells_text_from_the_number_that_it_spells() {
+    let mut book = by_shop();
+    book.run(type_in("A2", "1"));
+    let lookup = |item: &str| format!(r#"=GETPIVOTDATA("Sold",Sheet2!A1,"Shop",{item})"#);
+    assert_eq!(evaluate(&mut book, &lookup(r#""1""#)), "1");
+    book.run(type_in("A3", "'1"));
+    assert_eq!(evaluate(&mut book, &lookup(r#""1""#)), "2");
+    assert_eq!(evaluate(&mut book, &lookup("1")), "1");
+}
+
+#[test]
 fn dates_are_grouped_and_subtotaled() {
     let mut book = by_shop();
     book.run(change(json!({
@@ -214,7 +233,7 @@ fn chart_follows_the_items_without_the_totals() {
     let rows = json!([{"column": "Date", "by": "year"}, {"column": "Shop"}]);
     book.run(change(json!({"rows": rows, "columns": [{"column": "Item"}]})));
     let series = json!([["jam", [null, null, 4.0]], ["tea", [1.0, 5.0, 10.0]]]);
-    assert_eq!(plotted(&book), json!([["2025 Oslo", "2026 Bern", "2026 oslo"], series]));
+    assert_eq!(plotted(&book), json!([["2025 Oslo", "2026 Bern", "2026 Oslo"], series]));
 }
 
 #[test]

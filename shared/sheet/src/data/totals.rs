@@ -19,7 +19,9 @@ impl Workbook {
     /// totals.
     pub fn without_totals(&self, sheet: &Sheet, list: CellRange) -> CellRange {
         let cells = |row| (list.first_col..=list.last_col).map(move |col| Position { row, col });
-        let is_total = |row: usize| cells(row).any(|at| self.is_total(sheet, at, list));
+        let is_total = |row: usize| {
+            cells(row).any(|at| self.is_total(sheet, at, list) && !self.is_beside_record(sheet, at))
+        };
         // A total that is followed by more data rows is only a subtotal.
         let leads_to_end = |first_row: usize| {
             let totals = CellRange { first_row, last_row: list.last_row - 1, ..list };
@@ -34,6 +36,16 @@ impl Workbook {
         let ends = [first_total.map(|row| row - 1), tables.map(|data| data.last_row).max()];
         let last_row = ends.into_iter().flatten().fold(list.last_row, usize::min);
         CellRange { last_row: last_row.max(list.first_row), ..list }
+    }
+
+    /// Returns true if a total merely stands next to a record, which continues the columns that it adds up.
+    fn is_beside_record(&self, sheet: &Sheet, total: Position) -> bool {
+        let ranges = self.formula_at(sheet, total).map(|it| referenced_ranges(&it)).unwrap_or_default();
+        let continues = |range: &CellRange| {
+            let is_number = |col| matches!(sheet.cell_at(total.row, col), Some(Cell::Number(_)));
+            (range.first_col..=range.last_col).all(is_number)
+        };
+        !ranges.is_empty() && ranges.iter().all(continues)
     }
 
     /// Returns the number of total rows at the very end of a list. Subtotals between records do not count.

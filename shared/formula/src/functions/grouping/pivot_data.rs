@@ -6,7 +6,7 @@ use crate::value::{AxisLayout, Cause, Error, FieldLayout, Key, Value, fold_case}
 
 const NOT_SHOWN: Error = Error::REFERENCE.because(Cause::NoPivotResult);
 
-/// A field of an axis, and the keys of the item that is asked for.
+/// A field of an axis, and the keys that the requested item may stand for, best first.
 type Condition = (usize, Vec<Key>);
 
 pub(super) fn get_pivot_data(call: &mut Call<'_>) -> Outcome {
@@ -53,9 +53,15 @@ fn find_field(fields: &[FieldLayout], name: &str) -> Option<usize> {
 /// Finds the only group that has all of the records with these items.
 fn find_group(axis: &AxisLayout, conditions: &[Condition]) -> Result<usize, Error> {
     let depth = conditions.iter().map(|(field, _)| field + 1).max().unwrap_or(0);
+    // A field can have both the text `1` and the number 1.
+    let mut wanted = Vec::new();
+    for (field, keys) in conditions {
+        let items = || axis.groups.iter().filter_map(|items| items.get(*field));
+        let key = keys.iter().find(|key| items().any(|item| key.matches(item))).ok_or(NOT_SHOWN)?;
+        wanted.push((*field, key));
+    }
     let matches = |items: &[Value]| {
-        items.len() == depth
-            && conditions.iter().all(|(field, keys)| keys.iter().any(|key| key.matches(&items[*field])))
+        items.len() == depth && wanted.iter().all(|(field, key)| key.matches(&items[*field]))
     };
     only((0..axis.groups.len()).filter(|group| matches(&axis.groups[*group]))).ok_or(NOT_SHOWN)
 }

@@ -236,7 +236,13 @@ impl Source {
                 settings.by.map_or_else(|| header.clone(), |by| format!("{header} ({})", by.unit()));
             FieldLayout { heading, header, number_format: settings.number_format.clone() }
         };
-        let groups = axis.groups.iter().map(|group| group.labels.clone());
+        // Items that differ only in case are the same item, so they are spelled alike in every group.
+        let mut spellings = HashMap::default();
+        let mut spell = |(field, item): (usize, &Value)| {
+            spellings.entry((field, Key::new(item))).or_insert_with(|| item.clone()).clone()
+        };
+        let groups =
+            axis.groups.iter().map(|group| group.labels.iter().enumerate().map(&mut spell).collect());
         AxisLayout { fields: fields.iter().map(field).collect(), groups: groups.collect() }
     }
 
