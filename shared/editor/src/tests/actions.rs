@@ -258,3 +258,80 @@ fn new_table_gives_its_formulas_to_a_record_that_another_user_has_added() {
     let record = [json!({"do": "paste", "range": "A5", "text": "rye\twest\t40"})];
     assert_eq!(merge(&start, &table, &record)[0].inputs("C5:D5"), "40|=C5*2");
 }
+
+#[test]
+fn changes_to_the_same_name_or_chart_title_conflict() {
+    let define = |name: &str, formula: &str| [json!({"do": "define_name", "name": name, "formula": formula})];
+    let names = [define("Limit", "=5"), define("Rate", "=6")].concat();
+    assert_clash(&merge(&names, &define("Limit", "=15"), &define("limit", "=25")), ActionKind::Formula);
+    assert_eq!(merge(&names, &define("Limit", "=15"), &define("Rate", "=25"))[0].conflicts(), []);
+
+    for (bens, conflicts) in [(("title", "Costs"), 1), (("kind", "pie"), 0)] {
+        let mut users = merge(&[json!({"do": "insert_chart", "range": "A1:C4"})], &[], &[]);
+        let chart = users[0].sheet().charts().next().unwrap().0.to_owned();
+        for (user, (property, value)) in users.iter_mut().zip([("title", "Prices"), bens]) {
+            user.run_all([json!({"do": "change_chart", "chart": chart, property: value})]);
+        }
+        synchronize(&mut users);
+        assert_eq!(users[0].conflicts().len(), conflicts, "{bens:?}");
+    }
+}
+
+#[test]
+fn write_that_is_too_large_for_records_conflicts_with_an_edit_of_its_cells() {
+    let paste = [json!({"do": "paste", "range": "E1", "text": "1\t2\n".repeat(50_001)})];
+    let mut users = merge(&[], &paste, &[typing("A9", "outside")]);
+    assert_eq!(users[0].conflicts(), []);
+
+    let paste = json!({"do": "paste", "range": "H1", "text": "1\t2\n".repeat(50_001)});
+    users[1].run_all([paste]);
+    users[0].enter("H9", "inside");
+    synchronize(&mut users);
+    assert_clash(&users, ActionKind::Edit);
+}
+
+#[test]
+fn chart_includes_both_new_records_or_there_is_a_conflict() {
+    let setup = [typing("C5", "=SUM(C2:C4)"), json!({"do": "insert_chart", "range": "A1:C4"})];
+    let append = |item: &str| [json!({"do": "append_rows", "values": [[item, "west", 5]]})];
+    for [anas, bens] in [["rye", "oil"], ["oil", "rye"]] {
+        let users = merge(&setup, &append(anas), &append(bens));
+        let sheet = users[0].sheet();
+        let plotted = sheet.charts().next().unwrap().1.range(sheet).unwrap();
+        assert_eq!(plotted.last_row == 5, users[0].conflicts().is_empty(), "{plotted:?}");
+    }
+}
+
+#[test]
+fn references_follow_a_cut_that_is_undone_and_redone() {
+    let mut users = merge(&[typing("H3", "=E2")], &[], &[]);
+    users[0].cut_and_paste("C2:C4", json!({"range": "E2"}));
+    synchronize(&mut users);
+    users[1].run_all([
+        typing("H1", "=SUM(E2:E4)"),
+        json!({"do": "define_name", "name": "Tea", "formula": "=E2"}),
+    ]);
+    users[1].enter("H2", "=Tea");
+    synchronize(&mut users);
+
+    for (command, formulas) in [("undo", "=SUM(C2:C4)|=Tea|=E2"), ("redo", "=SUM(E2:E4)|=Tea|=E2")].repeat(2)
+    {
+        users[0].run_all([json!({"do": command})]);
+        synchronize(&mut users);
+        let (sheet, values) = (users[1].sheet(), users[1].calculate());
+        assert_eq!(users[1].inputs("H1:H3"), formulas);
+        assert_eq!(values.display_text(sheet, sheet.key_at(1, 7).unwrap()), "10");
+        assert_eq!(users[1].conflicts(), []);
+    }
+}
+
+#[test]
+fn undoing_a_cut_conflicts_with_a_concurrent_reference_to_its_cells() {
+    let mut users = merge(&[], &[], &[]);
+    users[0].cut_and_paste("C2:C4", json!({"range": "E2"}));
+    synchronize(&mut users);
+    users[0].run_all([json!({"do": "undo"})]);
+    users[1].enter("H1", "=E2");
+    synchronize(&mut users);
+    assert_clash(&users, ActionKind::Undo);
+}

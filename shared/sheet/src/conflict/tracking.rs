@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustidocs_document::guard::EnginePanic;
 use yrs::{Any, Map, ReadTxn};
 
-use super::SeenToken;
 use super::records::{BatchId, RecordKey, SMALL_EDIT_CELLS, WriteTarget, as_rewrite, as_text, value_or_null};
+use super::{SeenToken, StepKind};
 use crate::document::read;
+use crate::grid::range::bounding_range;
 use crate::{
     AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, WorkbookChange, formula, key,
 };
@@ -185,6 +186,7 @@ impl SheetDocument {
             client: self.document.client(),
         };
         self.tracker.switch_writer(last.time, self.undo_stacks.lock().author);
+        self.add_bulk_write_steps(written);
         let mut replaced = Vec::new();
         let mut added = BTreeMap::<_, Vec<_>>::new();
         for written @ SheetWrites { sheet, .. } in written {
@@ -215,6 +217,21 @@ impl SheetDocument {
             })
         })?;
         Ok(update)
+    }
+
+    /// Logs the writes that are too large for records as an action, so that concurrent edits still conflict.
+    fn add_bulk_write_steps(&mut self, written: &[SheetWrites]) {
+        if self.tracker.kind.is_rewrite() {
+            return;
+        }
+        for SheetWrites { sheet, targets, .. } in
+            written.iter().filter(|it| it.targets.len() > RECORDED_CELLS_MAX)
+        {
+            let cells = targets.iter().filter_map(|target| self.locate(sheet, target));
+            if let Some(range) = bounding_range(cells.filter_map(|(sheet, key)| sheet.locate(key))) {
+                self.add_step(StepKind::BulkWrite, sheet, range);
+            }
+        }
     }
 
     /// Returns the records for local writes, and adds the records they supersede to `replaced`.

@@ -17,6 +17,7 @@ use yrs::types::{EntryChange, Event, PathSegment};
 use yrs::{Any, DeepObservable, MapRef, Out, TransactionMut};
 
 use crate::conflict::Step;
+use crate::edit::ReturningCells;
 use crate::grid::dimension::{Axis, DimensionKey};
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::SORT;
@@ -70,6 +71,8 @@ pub(crate) struct UndoEntry {
     /// True if the action moved cells, rows or columns. A partial undo would lose or scramble content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
+    /// The way back for the cells that the action cut and pasted.
+    pub(crate) cut: Option<ReturningCells>,
     /// What the action did, for the action log.
     pub(crate) steps: Vec<Step>,
     /// The sheet that was sorted, plus the affected slots if there are cells next to the sorted range.
@@ -165,6 +168,12 @@ impl UndoStacks {
     /// Records that the current undo step moved cells.
     pub(crate) fn record_move(&mut self) {
         self.open.moves = true;
+    }
+
+    /// Records that the current undo step cut and pasted cells.
+    pub(crate) fn record_cut(&mut self, cut: ReturningCells) {
+        self.record_move();
+        self.open.cut = Some(cut);
     }
 
     /// Records that the current undo step reordered rows or columns.

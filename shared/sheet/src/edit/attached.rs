@@ -16,7 +16,7 @@ use crate::style::rules::{KEY, Operand, RuleEntry};
 use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, formula, key};
 
 /// The objects attached to a sheet, by id.
-pub(super) struct AttachedRanges {
+pub(crate) struct AttachedRanges {
     rules: Vec<(Arc<str>, CellRange)>,
     /// Each chart's data range and position.
     charts: Vec<(String, Option<CellRange>, Position)>,
@@ -32,6 +32,14 @@ pub(super) struct AttachedRanges {
 }
 
 impl AttachedRanges {
+    /// Returns the ranges of the conditional formats, the charts' data and the drop-down lists.
+    pub(crate) fn ranges(&self) -> impl Iterator<Item = CellRange> {
+        let rules = self.rules.iter().map(|(_, range)| *range);
+        let charts = self.charts.iter().filter_map(|(_, data, _)| *data);
+        let lists = self.lists.iter().flat_map(|(_, cells, items)| [*cells, *items]).flatten();
+        rules.chain(charts).chain(lists)
+    }
+
     pub(super) fn for_reanchoring(self) -> AttachedRanges {
         AttachedRanges { reanchor: true, ..self }
     }
@@ -39,7 +47,7 @@ impl AttachedRanges {
 
 impl SheetDocument {
     /// Captures a sheet's attached ranges before a reordering.
-    pub(super) fn attached_ranges(&self, here: &Sheet) -> AttachedRanges {
+    pub(crate) fn attached_ranges(&self, here: &Sheet) -> AttachedRanges {
         let range = |stored: &str| {
             let (sheet, range) = formula::resolve_range(stored, &self.workbook)?;
             (sheet.id() == here.id()).then_some(range)

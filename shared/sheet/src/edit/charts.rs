@@ -41,7 +41,13 @@ impl SheetDocument {
                 change.kind = change.kind.filter(|kind| kind.plots_data() && chart.kind.plots_data());
                 let data = change.data;
                 let old_data = chart.range(here).filter(|_| data.is_some());
+                let place = CellRange::cell(chart.anchor_position(here));
                 let changed = changed_properties(here, change)?;
+                // Settings such as the size or the type are quickly chosen again.
+                let is_content = |name: &str| name.ends_with("title") || matches!(name, "data" | "series");
+                for (name, _) in changed.iter().filter(|(name, _)| is_content(name)) {
+                    self.add_name_step(StepKind::ChangeChart, &chart::key(id, name), sheet, place);
+                }
                 data.into_iter().for_each(|data| self.add_step(StepKind::Attach, sheet, data));
                 old_data.into_iter().for_each(|data| self.add_step(StepKind::Detach, sheet, data));
                 self.put_chart(sheet, id, changed)

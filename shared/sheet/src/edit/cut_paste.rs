@@ -14,13 +14,16 @@ use super::merges::{merges_in, translate_merge};
 use super::{Axis, CellRange, EditError, Position};
 use crate::conflict::StepKind;
 use crate::data::notes;
+use crate::document::undo_stacks::UndoEntry;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, store_reference};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
 use crate::rebase::Operation;
-use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId};
+use crate::{
+    CellKey, Dimension, DimensionKey, NAMES, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, key,
+};
 
 /// Cut cells, identified by row and column id so they can be found even if another user moves them.
 #[derive(Debug, Clone, PartialEq)]
@@ -42,6 +45,34 @@ struct MoveMapping<'a> {
     cols: HashMap<Arc<str>, Arc<str>>,
     /// See [`CutRange`].
     whole: (bool, bool),
+}
+
+/// The way back for cut and pasted cells. Undo and redo each reverse it.
+pub(crate) struct ReturningCells {
+    from: SheetId,
+    to: SheetId,
+    /// See [`MoveMapping`].
+    rows: HashMap<Arc<str>, Arc<str>>,
+    cols: HashMap<Arc<str>, Arc<str>>,
+    whole: (bool, bool),
+    /// The formulas that referred to the place before the cells arrived there. They do not follow them back.
+    staying: HashSet<Holder>,
+}
+
+/// The place in which a formula is stored.
+#[derive(PartialEq, Eq, Hash)]
+enum Holder {
+    Cell(SheetId, Arc<str>),
+    Name(String),
+    DropDown(String),
+}
+
+/// Formulas that refer to moved cells, with their new references.
+#[derive(Default)]
+pub(super) struct Followers {
+    cells: Vec<(SheetId, Vec<PendingCell>)>,
+    names: Vec<(String, String)>,
+    lists: Vec<(String, String)>,
 }
 
 /// Key and new content of a cell that is about to be written.
@@ -183,18 +214,16 @@ impl SheetDocument {
         let left: Vec<CellKey> = keys.into_iter().filter(|key| !is_taken(&shared_key(from, *key))).collect();
         let bare = left.iter().filter_map(|key| Some((from.locate(*key)?, None))).collect();
         let left: Vec<PendingCell> = left.iter().map(|key| (shared_key(from, *key), None)).collect();
-        let follows = self.rewrite_dependents(&moved, &taken, &left);
-        let names = self.workbook.names.iter();
-        let names = names
-            .filter_map(|(name, stored)| Some((name.clone(), moved.remap_formula(stored, None, false)?)));
-        let names: Vec<(String, String)> = names.collect();
-        let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
-            let remap = |stored| moved.remap_formula(stored, None, false);
-            Some((id.clone(), list.retargeted(remap(&list.cells), list.source.cells().and_then(remap))?))
+        let cleared: HashSet<&Arc<str>> = left.iter().map(|(key, _)| key).collect();
+        let followers = self.followers(&moved, |holder| match holder {
+            Holder::Cell(id, key) => {
+                id == into.id() && taken.contains(key) || id == from.id() && cleared.contains(key)
+            }
+            Holder::Name(_) | Holder::DropDown(_) => false,
         });
-        let lists: Vec<(String, String)> = lists.collect();
+        let way_back = self.way_back(&moved);
         let is_long = |(_, cell): &PendingCell| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
-        if arrivals.iter().chain(follows.iter().flat_map(|(_, cells)| cells)).any(is_long) {
+        if arrivals.iter().chain(followers.cells.iter().flat_map(|(_, cells)| cells)).any(is_long) {
             return Err(EditError::TooLarge);
         }
 
@@ -217,7 +246,7 @@ impl SheetDocument {
         if overwrites {
             self.add_step(StepKind::Overwrite, sheet, destination);
         }
-        self.undo_stacks.lock().record_move();
+        self.undo_stacks.lock().record_cut(way_back);
         self.unmerge_matching(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
         self.write_cells(&mut edit, sheet, arrivals)?;
         self.write_cells(&mut edit, &cut.sheet, left)?;
@@ -225,19 +254,10 @@ impl SheetDocument {
         self.replace_cell_styles(&mut edit, sheet, looks)?;
         self.unmerge_to_reveal_content(&mut edit, sheet, &filled)?;
         self.write_merges(&mut edit, sheet, &merges)?;
-        for (id, cells) in follows {
-            self.rewrite_formulas(&mut edit, &id, cells)?;
-        }
-        if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
-            let (name_map, validations, notes) =
-                (self.names.clone(), self.validations.clone(), self.notes.clone());
+        self.write_followers(&mut edit, followers)?;
+        if !noted.is_empty() {
+            let notes = self.notes.clone();
             self.mutate(&mut edit, |txn, _| {
-                for (name, stored) in names {
-                    name_map.insert(txn, name, stored);
-                }
-                for (id, json) in lists {
-                    validations.insert(txn, id, json);
-                }
                 for (old, ..) in &noted {
                     notes.remove(txn, old);
                 }
@@ -253,28 +273,107 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Returns the formulas in other cells that refer to moved cells, with their new references.
-    fn rewrite_dependents(
-        &self,
-        moved: &MoveMapping<'_>,
-        taken: &HashSet<Arc<str>>,
-        left: &[PendingCell],
-    ) -> Vec<(SheetId, Vec<PendingCell>)> {
-        let left: HashSet<&Arc<str>> = left.iter().map(|(key, _)| key).collect();
+    /// Returns the formulas that refer to moved cells, except those for which `is_skipped` returns true.
+    fn followers(&self, moved: &MoveMapping<'_>, is_skipped: impl Fn(&Holder) -> bool) -> Followers {
         let of_sheet = |sheet: &Sheet| {
             let id = sheet.id();
-            let follows = sheet.formulas().filter_map(|(key, stored)| {
+            let cells = sheet.formulas().filter_map(|(key, stored)| {
                 let formula = moved.remap_formula(stored, Some(id), false)?;
                 let key = shared_key(sheet, key);
-                let is_moved = id == moved.to.id() && taken.contains(&key)
-                    || id == moved.from.id() && left.contains(&key);
-                (!is_moved).then(|| (key, Some(Cell::Formula(formula.into()))))
+                (!is_skipped(&Holder::Cell(id.clone(), key.clone())))
+                    .then(|| (key, Some(Cell::Formula(formula.into()))))
             });
-            let mut follows: Vec<PendingCell> = follows.collect();
-            follows.sort_by(|one, other| one.0.cmp(&other.0));
-            (id.clone(), follows)
+            let mut cells: Vec<PendingCell> = cells.collect();
+            cells.sort_by(|one, other| one.0.cmp(&other.0));
+            (id.clone(), cells)
         };
-        self.workbook.sheets().iter().map(of_sheet).filter(|(_, cells)| !cells.is_empty()).collect()
+        let cells = self.workbook.sheets().iter().map(of_sheet).filter(|(_, cells)| !cells.is_empty());
+
+        let remap = |stored: &str| moved.remap_formula(stored, None, false);
+        let names =
+            self.workbook.names.iter().filter_map(|(name, stored)| Some((name.clone(), remap(stored)?)));
+        let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
+            Some((id.clone(), list.retargeted(remap(&list.cells), list.source.cells().and_then(remap))?))
+        });
+        Followers {
+            cells: cells.collect(),
+            names: names.filter(|(name, _)| !is_skipped(&Holder::Name(name.clone()))).collect(),
+            lists: lists.filter(|(id, _)| !is_skipped(&Holder::DropDown(id.clone()))).collect(),
+        }
+    }
+
+    /// Stores the new references.
+    pub(super) fn write_followers(
+        &mut self,
+        edit: &mut SheetEdit,
+        followers: Followers,
+    ) -> Result<(), EditError> {
+        let Followers { cells, names, lists } = followers;
+        for (id, cells) in cells {
+            self.rewrite_formulas(edit, &id, cells)?;
+        }
+        if names.is_empty() && lists.is_empty() {
+            return Ok(());
+        }
+        let name_map = self.names.clone();
+        let validations = self.validations.clone();
+        self.mutate(edit, |txn, _| {
+            for (name, stored) in names {
+                name_map.insert(txn, name, stored);
+            }
+            for (id, json) in lists {
+                validations.insert(txn, id, json);
+            }
+        })?;
+        Ok(())
+    }
+
+    /// Returns the inverse of a move that is about to be made.
+    fn way_back(&self, moved: &MoveMapping<'_>) -> ReturningCells {
+        let invert = |ids: &HashMap<Arc<str>, Arc<str>>| {
+            ids.iter().map(|(old, new)| (new.clone(), old.clone())).collect()
+        };
+        let back = MoveMapping {
+            from: moved.to,
+            to: moved.from,
+            rows: invert(&moved.rows),
+            cols: invert(&moved.cols),
+            whole: moved.whole,
+        };
+        let Followers { cells, names, lists } = self.followers(&back, |_| false);
+        let mut staying = HashSet::new();
+        for (sheet, cells) in cells {
+            staying.extend(cells.into_iter().map(|(key, _)| Holder::Cell(sheet.clone(), key)));
+        }
+        staying.extend(names.into_iter().map(|(name, _)| Holder::Name(name)));
+        staying.extend(lists.into_iter().map(|(id, _)| Holder::DropDown(id)));
+
+        let MoveMapping { from, to, rows, cols, whole } = back;
+        ReturningCells { from: from.id().clone(), to: to.id().clone(), rows, cols, whole, staying }
+    }
+
+    /// Returns the formulas that must follow the cells which an undo step is about to move, apart from those
+    /// that the step restores itself. Also returns the way back, unless a sheet has been deleted.
+    pub(super) fn follow_returning_cells(
+        &self,
+        cut: ReturningCells,
+        step: &UndoEntry,
+    ) -> (Followers, Option<ReturningCells>) {
+        let ReturningCells { from, to, rows, cols, whole, mut staying } = cut;
+        let Some((from, to)) = self.workbook.sheet(&from).zip(self.workbook.sheet(&to)) else {
+            return (Followers::default(), None);
+        };
+        for (path, writes) in &step.writes {
+            let holder = |key: &Arc<str>| match &path[..] {
+                [_, sheet, part] if **part == *key::CELLS => Some(Holder::Cell(sheet.clone(), key.clone())),
+                [root] if **root == *NAMES => Some(Holder::Name(key.to_string())),
+                [root] if **root == *VALIDATIONS => Some(Holder::DropDown(key.to_string())),
+                _ => None,
+            };
+            staying.extend(writes.iter().filter_map(|write| holder(&write.key)));
+        }
+        let moved = MoveMapping { from, to, rows, cols, whole };
+        (self.followers(&moved, |holder| staying.contains(holder)), Some(self.way_back(&moved)))
     }
 }
 

@@ -53,7 +53,7 @@ use std::sync::Arc;
 
 pub(crate) use cells::shared_key;
 pub use clipboard::{Clipboard, PasteMode};
-pub(crate) use cut_paste::remap_moved_references;
+pub(crate) use cut_paste::{ReturningCells, remap_moved_references};
 pub(crate) use dimensions::base36;
 pub use formatting::{BorderSides, StyleChange};
 pub use import::SkippedItems;

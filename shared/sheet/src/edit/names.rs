@@ -67,6 +67,14 @@ impl SheetDocument {
         let old = known.as_ref().and_then(|name| self.workbook.names.get(name)).cloned();
         let kind = if old.is_some() { StepKind::FixedReference } else { StepKind::Reference };
         stored.iter().chain(&old).for_each(|stored| self.add_reference_steps(kind, stored, sheet));
+        if let Some(old) = old.filter(|old| stored.as_ref() != Some(old)) {
+            let cells = formula::resolve_range(&old, &self.workbook);
+            let (home, range) = match cells {
+                Some((home, range)) => (home.id().clone(), range),
+                None => (sheet.into(), CellRange::cell(Position::default())),
+            };
+            self.add_name_step(StepKind::Redefine, name, &home, range);
+        }
         let mut edit = self.edit_map(&[NAMES], [(known.as_deref().unwrap_or(name), stored)])?;
         if known.is_none() {
             self.log_definition(&mut edit, sheet, name)?;

@@ -4,6 +4,7 @@
 //! - A new row, column or sheet is kept if another user has written to it.
 //! - A sort or move is undone completely or not at all. It is not undone if another user has overwritten one
 //!   of its entries, or has sorted or moved along the same axis of the same sheet.
+//! - When a cut is undone, other users' references to the pasted cells follow them back.
 //!
 //! The user is notified if any part could not be undone ([`SheetEdit::is_partial`]).
 
@@ -18,7 +19,7 @@ use yrs::{ArrayRef, Map, Out, TransactionMut};
 
 use super::cells::shared_key;
 use super::dimensions::{DELETED, order_array};
-use super::{Axis, EditError};
+use super::{Axis, EditError, ReturningCells};
 use crate::conflict::{StepKind, WriteKind};
 use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
@@ -102,9 +103,10 @@ impl SheetDocument {
                 self.add_line_step(StepKind::Undo, sheet, Axis::Row, span);
             }
         }
-        self.without_undo(|document| match step.reordering.take() {
-            Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
-            None => document.swap_entries(&mut edit, &mut step),
+        self.without_undo(|document| match (step.reordering.take(), step.cut.take()) {
+            (Some(reordering), _) => document.restore_order(&mut edit, &mut step, reordering),
+            (None, Some(cut)) => document.return_cells(&mut edit, &mut step, cut),
+            (None, None) => document.swap_entries(&mut edit, &mut step),
         })?;
         if !step.writes.keys().any(|path| *path[0] == *RESOLVED_CONFLICTS) {
             self.resolve_conflicts_after_undo(&mut edit)?;
@@ -206,6 +208,23 @@ impl SheetDocument {
         self.mark_moving(edit, &sheet, false)?;
         step.reordering = back.map(|step| Reordering { sheet, axis, moved, key, step });
         Ok(())
+    }
+
+    /// Applies the step of a cut and paste, and turns it into its inverse. The formulas that other users have
+    /// written in the meantime follow the cells.
+    fn return_cells(
+        &mut self,
+        edit: &mut SheetEdit,
+        step: &mut UndoEntry,
+        cut: ReturningCells,
+    ) -> Result<(), EnginePanic> {
+        let (followers, inverse) = self.follow_returning_cells(cut, step);
+        self.swap_entries(edit, step)?;
+        step.cut = inverse;
+        match self.write_followers(edit, followers) {
+            Err(EditError::Broken(broken)) => Err(broken),
+            _ => Ok(()),
+        }
     }
 
     /// Swaps the values stored in an undo step with the current values in the document.

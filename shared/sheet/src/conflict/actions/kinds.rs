@@ -91,6 +91,11 @@ pub(crate) enum StepKind {
     /// Creating a name or a table, and using one in a conditional format. These steps have a name.
     DefineName,
     UseName,
+    /// Changing an existing name, and the text or the data of a chart. These steps name what they change.
+    Redefine,
+    ChangeChart,
+    /// A write to so many cells that it has no write records.
+    BulkWrite,
     /// The first value in the free row below a list.
     NewRecord,
     /// Extending ranges to a record above the first. It covers the list and its totals.
@@ -118,18 +123,22 @@ impl From<StepKind> for ActionKind {
             | StepKind::Reanchor
             | StepKind::Reference
             | StepKind::FixedReference
-            | StepKind::DefineName => ActionKind::Formula,
+            | StepKind::DefineName
+            | StepKind::Redefine => ActionKind::Formula,
             StepKind::Attach
             | StepKind::Detach
             | StepKind::DropDown
             | StepKind::Retarget
-            | StepKind::UseName => ActionKind::ChartOrRule,
+            | StepKind::UseName
+            | StepKind::ChangeChart => ActionKind::ChartOrRule,
             StepKind::Table | StepKind::Header => ActionKind::Table,
             StepKind::Rename => ActionKind::Rename,
             StepKind::Undo => ActionKind::Undo,
-            StepKind::Overwrite | StepKind::NewRecord | StepKind::FirstRecord | StepKind::Separate => {
-                ActionKind::Edit
-            }
+            StepKind::Overwrite
+            | StepKind::BulkWrite
+            | StepKind::NewRecord
+            | StepKind::FirstRecord
+            | StepKind::Separate => ActionKind::Edit,
         }
     }
 }

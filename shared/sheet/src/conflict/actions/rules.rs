@@ -49,7 +49,7 @@ fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
         (Sort | SortPart, Sort | SortPart) => true,
         (Merge, Merge | Sort | SortPart | Delete | Overwrite | Fill | RemoveDuplicates) => true,
         (Retarget, Detach | DropDown) => true,
-        (Clear, Overwrite) => true,
+        (Clear, Overwrite) | (BulkWrite, BulkWrite) => true,
         // A cell has a single style.
         (Format, Format) => true,
         _ => false,
@@ -152,6 +152,7 @@ impl SheetDocument {
                     || cols && matches!(one.kind, Cut | Paste) && disrupts_cut(other, action)
                     || matches!(other.kind, Sort | SortPart) && one.deletes_header_of(other, sheet)
                     || other.kind == SortPart && self.hides_imported_cell(sheet, one)
+                    || cols && self.has_lost_growth(sheet, one, other)
                     || (one.kind, other.kind) == (Format, SortPart) && one.is_split_by_sort(sheet)
             };
             if !rows || !conflicts(one, steps, other) && !conflicts(other, others, one) {
@@ -167,16 +168,31 @@ impl SheetDocument {
         })
     }
 
-    /// If two users choose the same name, formulas in cells follow their own definition. Rules do not.
+    /// Returns true if two users have extended a chart, a conditional format or a drop-down list to their own
+    /// records, and it has kept the shorter range.
+    fn has_lost_growth(&self, sheet: &Sheet, one: &Step, other: &Step) -> bool {
+        if (one.kind, other.kind) != (Retarget, Retarget) {
+            return false;
+        }
+        let Some((shorter, longer)) = one.range(sheet).zip(other.range(sheet)) else { return false };
+        shorter.last_row < longer.last_row
+            && self
+                .attached_ranges(sheet)
+                .ranges()
+                .any(|it| it.last_row == shorter.last_row && it.overlaps(&shorter))
+    }
+
+    /// If two users choose the same name, formulas in cells follow their own definition. Rules do not. If
+    /// both change the same thing, only one of the changes remains.
     fn clash_of_names(&self, one: &Step, other: &Step) -> Option<Overlap> {
-        let rule = match (one.kind, other.kind) {
-            (UseName, DefineName) => one,
+        let shown = match (one.kind, other.kind) {
+            (UseName, DefineName) | (Redefine, Redefine) | (ChangeChart, ChangeChart) => one,
             (DefineName, UseName) => other,
             _ => return None,
         };
-        let sheet = self.workbook.sheet(&rule.sheet).filter(|_| one.name == other.name)?;
+        let sheet = self.workbook.sheet(&shown.sheet).filter(|_| one.name == other.name)?;
         let kinds = [one.shown_kind(), other.shown_kind()];
-        Some(Overlap { sheet: sheet.id().clone(), at: rule.range(sheet)?.top_left(), kinds })
+        Some(Overlap { sheet: sheet.id().clone(), at: shown.range(sheet)?.top_left(), kinds })
     }
 
     /// Returns true if a step has deleted a row, and with it a cell next to a sorted range that has no write
@@ -219,12 +235,12 @@ impl SheetDocument {
             owner.and_then(|action| action.steps.first()).map_or(ActionKind::Edit, Step::shown_kind);
 
         steps.iter().find_map(|step| {
-            if (step.kind == RemoveRecords || step.kind == Merge && step.is_reverted)
+            if (step.kind == RemoveRecords || matches!(step.kind, Merge | Paste) && step.is_reverted)
                 && let Some((at, _)) = writes.iter().find(|(at, _)| self.refers_to(sheet, *at, step))
             {
                 return Some(Overlap { sheet: id.clone(), at: *at, kinds: [step.shown_kind(), own_kind] });
             }
-            if *step.sheet != **id {
+            if *step.sheet != **id || step.name.is_some() {
                 return None;
             }
             let range = step.range(sheet)?;
@@ -277,6 +293,7 @@ impl SheetDocument {
                     step.is_reverted || is_rewritten || is_entry && is_misplaced
                 }
                 RemoveRecords | Separate => true,
+                BulkWrite => write.has_value && !write.is_rewrite,
                 Header => is_entry && matches!(sheet.cell_at(at.row, at.col), Some(Cell::Formula(_))),
                 NewRecord => is_entry && !step.is_reverted && self.mixes_records(sheet, range),
                 Merge => is_rewritten || is_entry && at != range.top_left(),
