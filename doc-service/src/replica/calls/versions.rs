@@ -110,6 +110,17 @@ pub async fn create(
     content: EncodedDocument,
     position: LogId,
 ) -> Result<(), CatalogError> {
+    create_with(service, meta, content, position, Vec::new()).await
+}
+
+/// Like [`create`], with more commands for its transaction.
+async fn create_with(
+    service: &Service,
+    meta: &Meta,
+    content: EncodedDocument,
+    position: LogId,
+    commands: Vec<Command>,
+) -> Result<(), CatalogError> {
     let (EncodedDocument { kind, update, weight }, weight_max) = (content, service.memory.load_limit());
     let whole = service
         .memory
@@ -119,7 +130,7 @@ pub async fn create(
         // Edits that were in flight when the document was deleted may have created a new log.
         service.client.call(Command::new("DEL").key(meta.id.log_key()).idempotent()).await?;
     }
-    whole.create(&service.catalog, meta, position).await?;
+    whole.with_commands(commands).create(&service.catalog, meta, position).await?;
     if let Some(history) = service.history.as_ref().filter(|_| kind == DocumentKind::Text)
         && let Err(error) = history.count_images(meta).await
     {
@@ -128,7 +139,7 @@ pub async fn create(
     Ok(())
 }
 
-/// Restores a document from the trash, with its versions and comments but not its links.
+/// Restores a document from the trash, with its versions, comments and idempotency keys, but not its links.
 ///
 /// # Errors
 ///
@@ -150,7 +161,8 @@ pub async fn undelete(
     drop(turn);
     let _space = service.reserve_storage(&meta, 2 * document.update.len()).await?;
     let meta = service.refile(meta).await?;
-    match create(service, &meta, document, position).await {
+    let receipts = history.commands_to_restore_receipts(&meta).await?;
+    match create_with(service, &meta, document, position, receipts).await {
         Err(CatalogError::Exists(id)) => {
             let message = format!("another document now uses the id {id}: delete that document first");
             return Err(Problem::new(ErrorCode::Exists, message));

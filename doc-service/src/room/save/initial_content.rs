@@ -24,6 +24,8 @@ pub struct InitialContent {
     /// `None` for a spreadsheet, which cannot be edited with `SET`. Loading one into the merge engine just
     /// for its revision would double the memory that an import needs.
     revision: Option<u64>,
+    /// Writes to the document's other keys.
+    commands: Vec<Command>,
 }
 
 impl InitialContent {
@@ -55,7 +57,13 @@ impl InitialContent {
             Err(ExportError::NotComputed) => None,
             readable => Some(readable?),
         };
-        Ok(InitialContent { state, readable, revision })
+        Ok(InitialContent { state, readable, revision, commands: Vec::new() })
+    }
+
+    /// Adds commands to the transaction that creates the document.
+    #[must_use]
+    pub fn with_commands(self, commands: Vec<Command>) -> InitialContent {
+        InitialContent { commands, ..self }
     }
 
     /// Returns the size that the document will have in the cluster, in bytes.
@@ -83,6 +91,7 @@ impl InitialContent {
             commands.extend(snapshot::write(id, text, self.revision, &source));
         }
         commands.push(Command::new("HSET").key(id.meta_key()).arg("bytes").arg(self.state.len().to_string()));
+        commands.extend(self.commands);
         let log = DocumentClient::new(client, id);
         // Readers skip log entries up to `position`, which may be ahead of this node's clock.
         if position > LogId::START {

@@ -13,7 +13,8 @@
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
 //! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
 //!   that are listed as versions.
-//! - [`trash`]: deleted documents. [`erasure`]: erases their residual data.
+//! - [`trash`]: deleted documents. `receipts`: their idempotency keys.
+//!   [`erasure`]: erases their residual data.
 //! - [`expiry`]: deletes old versions. [`usage`]: what history and trash add to storage budgets.
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
@@ -26,6 +27,7 @@ mod images;
 pub mod inventory;
 mod part;
 pub mod probe;
+mod receipts;
 #[cfg(feature = "s3")]
 mod s3;
 pub mod store;

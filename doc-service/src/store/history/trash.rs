@@ -74,6 +74,7 @@ impl HistoryStore {
     ) -> Result<TrashedDocument, CatalogError> {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
+        self.put_receipts_in_trash(meta).await?;
         let Meta { id, kind, title, workspace, folder, charged_to, created, keep_deleted, .. } = meta.clone();
         let (sharing, folder_id, shared_folders) = match meta.quarantined {
             true => Default::default(),
@@ -174,8 +175,10 @@ impl HistoryStore {
     /// Fails if the cluster or the store is unavailable. In that case, the document is still listed in the
     /// trash.
     pub async fn remove_from_trash(&self, trashed: &TrashedDocument) -> Result<(), CatalogError> {
-        if !self.exists_in_cluster(trashed).await? {
-            let meta = restored_meta(trashed, 0)?;
+        let meta = restored_meta(trashed, 0)?;
+        if self.exists_in_cluster(trashed).await? {
+            self.delete_trashed_receipts(&meta).await?;
+        } else {
             // If the id has been reused, the subdocuments belong to the new document.
             if !matches!(Catalog::new(self.client.clone()).find(&meta.id).await?, MetaLookup::Document(_)) {
                 delete_subdocuments(&self.client, Some(self), &meta).await?;
