@@ -69,6 +69,12 @@ async fn run_pass(context: &RoomContext, downloads: &mut BTreeMap<DocumentId, In
 
 fn needs_download(context: &RoomContext, entry: &DocumentEntry) -> bool {
     let RoomContext { folder, in_use, .. } = context;
+    // If the id has been reused, the local files are needed until their unsaved edits have been dealt with.
+    if folder.created(&entry.id).is_some_and(|created| created != entry.facts.created)
+        && (in_use.lock().contains(&entry.id) || folder.has_orphaned_edits(&entry.id))
+    {
+        return false;
+    }
     let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
     !folder.has_local_copy(&entry.id, entry.kind)
         || !(in_use.lock().contains(&entry.id)
@@ -80,6 +86,7 @@ async fn download(context: &RoomContext, entry: &DocumentEntry) -> Result<(), Di
     let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
     // The user may have opened the document in the meantime.
     if needs_download(context, entry) && context.store_local_copy(&entry.id, entry.kind, &state) {
+        context.folder.set_created(&entry.id, entry.facts.created);
         // Without this file, the document is merely downloaded again.
         let _ = fs::write(context.folder.download_marker_path(&entry.id), entry.facts.modified.to_string());
     }

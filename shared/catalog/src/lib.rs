@@ -84,6 +84,16 @@ impl Catalog {
         Ok(MetaLookup::read(id, answer))
     }
 
+    /// Returns true if the document that was created at `created`, in Unix milliseconds, has been
+    /// [replaced](Meta::replaces) by another one with the same id.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn is_replaced(&self, id: &DocumentId, created: u64) -> Result<bool, ClientError> {
+        Ok(matches!(self.find(id).await?, MetaLookup::Document(meta) if meta.replaces(created)))
+    }
+
     /// Lists up to `limit` documents in a workspace, starting at `offset`, most recently modified first.
     ///
     /// # Errors
@@ -339,6 +349,7 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
     let key = meta.id.meta_key();
     let optional = [
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
+        ("implicit", if meta.is_implicit { "1".to_owned() } else { String::new() }),
         ("folder_id", meta.folder_id.clone()),
         ("folder", meta.legacy_folder().to_owned()),
         ("former_paths", meta.former_paths.clone()),

@@ -7,6 +7,7 @@ use std::pin::Pin;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
+use rustidocs_catalog::Catalog;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::Access;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
@@ -46,6 +47,7 @@ pub async fn connect(
     url: &str,
     document: &DocumentId,
     kind: DocumentKind,
+    created: Option<u64>,
 ) -> Result<DocumentConnection, ConnectionError> {
     let unreachable = |error: ClientError| match error {
         ClientError::Auth { .. } => ConnectionError::Rejected(to_sentence(&error.to_string())),
@@ -55,10 +57,20 @@ pub async fn connect(
     let opened = timeout(SYNC_DEADLINE, DocumentClient::open(&client, document)).await;
     let opened = opened.map_err(|_| ConnectionError::Unreachable("the cluster is not responding".into()))?;
     let OpenedDocument { document_client, subscription, content } = opened.map_err(unreachable)?;
+    let is_replaced = match created {
+        Some(created) => {
+            Catalog::new(client.clone()).is_replaced(document, created).await.map_err(unreachable)?
+        }
+        None => false,
+    };
     let (to_server, from_room) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let (to_room, from_server) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let document = document.clone();
     let task = task::spawn(async move {
+        if is_replaced {
+            let _ = to_room.send(RoomInboundMessage::Deleted).await;
+            return;
+        }
         let mut connection = ClusterLink {
             document_client,
             kind,

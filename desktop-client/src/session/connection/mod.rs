@@ -64,7 +64,8 @@ impl DocumentConnection {
     }
 }
 
-/// Opens a connection for a document.
+/// Opens a connection for a document. `created` is the creation time of the document that the app has a copy
+/// of. If another document has taken its id, the connection reports a deletion.
 ///
 /// # Errors
 ///
@@ -75,9 +76,10 @@ pub async fn connect(
     server: ServerAddress,
     document: DocumentId,
     kind: DocumentKind,
+    created: Option<u64>,
 ) -> Result<DocumentConnection, ConnectionError> {
     match server {
-        ServerAddress::Service(service) => websocket::connect(&service, &document).await,
-        ServerAddress::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
+        ServerAddress::Service(service) => websocket::connect(&service, &document, created).await,
+        ServerAddress::Cluster { url, .. } => cluster::connect(&url, &document, kind, created).await,
     }
 }

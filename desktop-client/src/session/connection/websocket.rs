@@ -55,9 +55,11 @@ type Socket = WebSocketStream<TcpStream>;
 pub async fn connect(
     service: &ServiceAddress,
     document: &DocumentId,
+    created: Option<u64>,
 ) -> Result<DocumentConnection, ConnectionError> {
     let silent = |_| ConnectionError::Unreachable("the server is not responding".into());
-    let path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
+    let mut path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
+    path.extend(created.map(|created| format!("&copy_created={created}")));
     let attempt = timeout(CONNECT_DEADLINE, handshake(service, &path)).await;
     let mut socket = attempt.map_err(silent)??;
     // The service first sends the user's access level, or closes the connection if the user has no access.
@@ -297,7 +299,7 @@ mod tests {
             let document = "notes".parse().unwrap();
             let server = async { serve(listener.accept().await.unwrap().0).await };
             let service = ServiceAddress { authority, ..ServiceAddress::default() };
-            tokio::join!(connect(&service, &document), server).0
+            tokio::join!(connect(&service, &document, None), server).0
         });
         (runtime, connection)
     }
@@ -377,7 +379,7 @@ mod tests {
                 };
                 let service =
                     ServiceAddress { authority, encryption: Some(encryption), ..Default::default() };
-                tokio::join!(connect(&service, &document), server)
+                tokio::join!(connect(&service, &document, None), server)
             });
             assert!(connection.0.is_ok() == is_believed && connection.1 == is_believed, "{connection:?}");
             if let Err(ConnectionError::Rejected(why)) = connection.0 {

@@ -61,10 +61,10 @@ impl ClusterDirectory {
         .await
     }
 
-    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
+    pub(super) async fn find(&self, id: &DocumentId) -> Result<Option<DocumentEntry>, DirectoryError> {
         with_timeout(DIRECTORY_DEADLINE, async {
             match self.catalog().await?.find(id).await? {
-                MetaLookup::Document(meta) => Ok(Some(meta.kind)),
+                MetaLookup::Document(meta) => Ok(Some(entry(meta))),
                 MetaLookup::Nothing | MetaLookup::Deleted => Ok(None),
             }
         })
@@ -125,7 +125,8 @@ async fn with_timeout<T>(
     }
 }
 
-fn entry(Meta { id, kind, title, modified, line_endings, .. }: Meta) -> DocumentEntry {
-    let facts = super::DocumentDetails { modified, line_endings, ..super::DocumentDetails::default() };
+fn entry(Meta { id, kind, title, created, modified, line_endings, .. }: Meta) -> DocumentEntry {
+    let facts =
+        super::DocumentDetails { created, modified, line_endings, ..super::DocumentDetails::default() };
     DocumentEntry { id, kind, title, facts }
 }

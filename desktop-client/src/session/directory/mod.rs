@@ -35,10 +35,13 @@ pub struct DocumentEntry {
     pub facts: DocumentDetails,
 }
 
-/// Per-user document metadata. Without a document service, only the modification time is available.
+/// Per-user document metadata. Without a document service, only the times are available.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DocumentDetails {
+    /// Creation time, in Unix milliseconds.
+    #[serde(deserialize_with = "rustidocs_document::api::millis::deserialize")]
+    pub created: u64,
     /// Last modification time, in Unix milliseconds.
     #[serde(deserialize_with = "rustidocs_document::api::millis::deserialize")]
     pub modified: u64,
@@ -187,7 +190,7 @@ impl Directory {
     ) -> Result<DocumentKind, DirectoryError> {
         if let Directory::Service(service) = self {
             let trash = format!("/trash/{}", super::url::path_segment(id.as_str()));
-            match service.kind(id).await {
+            match service.find(id).await {
                 Ok(None) if service.call(Method::GET, &trash, Body::Empty).await.is_ok() => {
                     return Err(DirectoryError::AccessDenied(tr("This document was deleted.").to_owned()));
                 }
@@ -198,16 +201,16 @@ impl Directory {
         Ok(self.create(Some(id.clone()), kind, id.as_str(), None).await?.1)
     }
 
-    /// A document's kind, or `None` if it does not exist.
+    /// Looks up a document. Returns `None` if it does not exist.
     ///
     /// # Errors
     ///
     /// Returns [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server
     /// rejects the request, for example because of a missing permission.
-    pub async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
+    pub async fn find(&self, id: &DocumentId) -> Result<Option<DocumentEntry>, DirectoryError> {
         match self {
-            Directory::Service(service) => service.kind(id).await,
-            Directory::Cluster(cluster) => cluster.kind(id).await,
+            Directory::Service(service) => service.find(id).await,
+            Directory::Cluster(cluster) => cluster.find(id).await,
         }
     }
 

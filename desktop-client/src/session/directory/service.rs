@@ -124,11 +124,11 @@ impl ServiceDirectory {
         if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { check_status(answer).map(drop) }
     }
 
-    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
+    pub(super) async fn find(&self, id: &DocumentId) -> Result<Option<DocumentEntry>, DirectoryError> {
         match self.exchange(Method::GET, &document_path(id.as_str()), None, DIRECTORY_DEADLINE).await? {
             (StatusCode::NOT_FOUND | StatusCode::FORBIDDEN, _) => Ok(None),
             (status, _) if status.is_server_error() => Err(DirectoryError::Unreachable),
-            answer => Ok(Some(parse_entry(answer)?.kind)),
+            answer => parse_entry(answer).map(Some),
         }
     }
 

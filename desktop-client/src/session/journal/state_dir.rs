@@ -20,6 +20,7 @@ const JOURNAL: &str = "journal";
 /// spreadsheet.
 const COPY: &str = "copy";
 const THREADS: &str = "threads.json";
+const CREATED: &str = "created";
 
 /// Maximum length of a file name's readable part, in bytes. File systems allow 255 in total.
 const NAME_BYTES_MAX: usize = 120;
@@ -136,6 +137,31 @@ impl StateDir {
         self.document_dir(document).join("downloaded")
     }
 
+    /// Returns the creation time of the document that the local files belong to, in Unix milliseconds. It
+    /// tells that document from a later one with the same id.
+    pub(in crate::session) fn created(&self, document: &DocumentId) -> Option<u64> {
+        String::from_utf8(fs::read(self.created_path(document)).ok()?).ok()?.parse().ok()
+    }
+
+    /// Stores the time that [`StateDir::created`] returns. 0 means that it is unknown.
+    pub(in crate::session) fn set_created(&self, document: &DocumentId, created: u64) {
+        if created == 0 {
+            return;
+        }
+        let written = self
+            .create_document_dir(document)
+            .and_then(|_| replace_file(&self.created_path(document), created.to_string(), false));
+        if let Err(error) = written {
+            tracing::warn!(%error, "failed to store a document's creation time");
+        }
+    }
+
+    /// Returns true if a closed window has left unsaved edits to a document.
+    pub(in crate::session) fn has_orphaned_edits(&self, document: &DocumentId) -> bool {
+        let journals = self.orphaned_journals(document).unwrap_or_default();
+        journals.iter().any(|journal| !journal.contents.edits.is_empty())
+    }
+
     /// Replaces a document's local copy. The file is not synced to disk, since losing it only slows down the
     /// next launch.
     ///
@@ -165,7 +191,7 @@ impl StateDir {
         }
         let copies =
             [DocumentKind::Text, DocumentKind::Sheet].map(|kind| self.local_copy_path(document, kind));
-        for path in copies.into_iter().chain([self.threads_path(document)]) {
+        for path in copies.into_iter().chain([self.threads_path(document), self.created_path(document)]) {
             match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
@@ -199,6 +225,10 @@ impl StateDir {
     /// The file that caches a document's comments.
     pub fn threads_path(&self, document: &DocumentId) -> PathBuf {
         self.document_dir(document).join(THREADS)
+    }
+
+    fn created_path(&self, document: &DocumentId) -> PathBuf {
+        self.document_dir(document).join(CREATED)
     }
 
     fn local_copy_path(&self, document: &DocumentId, kind: DocumentKind) -> PathBuf {

@@ -19,18 +19,20 @@ use shared::names::DocumentId;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use tokio::sync::mpsc;
 
+use self::connecting::{Connected, try_connect};
 use super::{EditRejection, Room, RoomInboundMessage, RoomOutboundMessage};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
 use crate::session::collaborator::Collaborator;
-use crate::session::connection::{self, ConnectionError, DocumentConnection};
-use crate::session::directory::{Directory, DirectoryError};
+use crate::session::connection::{ConnectionError, DocumentConnection};
+use crate::session::directory::Directory;
 use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpenRequestId};
 use crate::session::pending::LocalEdit;
 use crate::session::server::ServerAddress;
 
+mod connecting;
 mod health;
 mod leaving;
 
@@ -116,7 +118,7 @@ impl RoomContext {
     }
 }
 
-type Attempt = Pin<Box<dyn Future<Output = Result<DocumentConnection, ConnectionError>> + Send>>;
+type Attempt = Pin<Box<dyn Future<Output = Result<Connected, ConnectionError>> + Send>>;
 
 /// The driver of one room.
 pub struct Driver {
@@ -124,6 +126,10 @@ pub struct Driver {
     context: RoomContext,
     room: Room,
     journal: Option<Journal>,
+    /// The creation time of the document that the room holds, once it is known.
+    created: Option<u64>,
+    /// True if the room has received the document from the server at least once.
+    has_synced: bool,
     commands: mpsc::Receiver<RoomCommand>,
     to_server: Option<mpsc::Sender<RoomOutboundMessage>>,
     connection: Option<DocumentConnection>,
@@ -176,6 +182,8 @@ impl Driver {
         Driver {
             is_hidden: false,
             has_page: true,
+            created: context.folder.created(&opening.document).filter(|_| copy.is_some() || !left.is_empty()),
+            has_synced: false,
             opening,
             context,
             room,
@@ -223,7 +231,7 @@ impl Driver {
         if self.connection.is_none() && self.attempt.is_none() && Instant::now() >= self.attempt_at {
             let server = self.context.server.clone();
             let directory = Arc::clone(&self.context.directory);
-            self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone())));
+            self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone(), self.created)));
         }
 
         self.check_health_if_overdue();
@@ -305,10 +313,18 @@ impl Driver {
         }
         let now = self.now_ms();
         for message in messages {
+            self.has_synced |= message == RoomInboundMessage::Synced;
             match message {
                 // The user can still copy the unsaved edits, or restore the document.
                 RoomInboundMessage::Deleted if self.opening.id != 0 && !self.room.pending.is_empty() => {
                     self.room.on_access_denied(tr("This document was deleted.").to_owned());
+                }
+                // The user may have meant a new document with the same id.
+                RoomInboundMessage::Deleted
+                    if self.created.is_some() && !self.has_synced && !self.is_hidden =>
+                {
+                    self.remove_local_files();
+                    self.room.is_stale = true;
                 }
                 RoomInboundMessage::Deleted => self.on_deleted(),
                 RoomInboundMessage::Rejected(ref why) => self.on_change_rejected(why),
@@ -358,10 +374,14 @@ impl Driver {
         }
     }
 
-    fn on_connect_result(&mut self, result: Result<DocumentConnection, ConnectionError>) {
+    fn on_connect_result(&mut self, result: Result<Connected, ConnectionError>) {
         self.attempt = None;
         match result {
-            Ok(connection) => {
+            Ok(Connected { connection, created }) => {
+                if let Some(created) = created.filter(|_| self.created.is_none()) {
+                    self.created = Some(created);
+                    self.context.folder.set_created(&self.opening.document, created);
+                }
                 self.opening.make = false;
                 self.room.on_connect(connection.access.clone());
                 self.to_server = Some(connection.to_server.clone());
@@ -541,38 +561,6 @@ impl Driver {
             .mailbox
             .post_document(self.opening.id, |events| events.closed = Some(message.to_owned()));
     }
-}
-
-/// Connects to the document, creating it first if requested.
-async fn try_connect(
-    server: ServerAddress,
-    directory: Arc<Directory>,
-    opening: RoomOptions,
-) -> Result<DocumentConnection, ConnectionError> {
-    let RoomOptions { document, kind, make, id, .. } = opening;
-    if id == 0 {
-        // The journal only records the document kind that the window expected, so fetch the actual kind from
-        // the server.
-        match directory.kind(&document).await {
-            Ok(Some(found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
-            Ok(_) => {}
-            Err(error) => return Err(ConnectionError::Unreachable(error.to_string())),
-        }
-    }
-
-    if make {
-        match directory.find_or_create(&document, kind).await {
-            Ok(found) if found != kind => return Err(ConnectionError::OtherKind(found)),
-            Ok(_) => {}
-            Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => {
-                return Err(ConnectionError::Unreachable("the server is not responding".into()));
-            }
-            Err(DirectoryError::Rejected(why)) => return Err(ConnectionError::Rejected(why)),
-            Err(DirectoryError::AccessDenied(why)) => return Err(ConnectionError::AccessDenied(why)),
-        }
-    }
-
-    connection::connect(server, document, kind).await
 }
 
 /// Generates a Yjs client ID from 53 random bits, which makes collisions extremely unlikely.

@@ -3,6 +3,7 @@
 use desktop_client::session::DirectoryRequest;
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant};
+use serde_json::json;
 
 use super::SessionClient;
 use crate::backend::Backend;
@@ -106,4 +107,28 @@ fn unsaved_edits_are_kept_when_a_background_document_is_deleted() {
     SessionClient::text(&backend, "Ana", "other").wait_for("the warning appears at the next launch", |ana| {
         ana.reported.notices.iter().any(|notice| notice == "Your changes to “notes” couldn’t be saved.")
     });
+}
+
+#[test]
+fn copy_of_a_deleted_document_is_not_merged_into_a_new_one_with_its_id() {
+    let backend = Backend::with_nodes(3);
+    for (id, server) in [("served", backend.url()), ("direct", backend.cluster.url())] {
+        let open = || SessionClient::open(&backend, "Ana", &["--server", &server, id]);
+        let mut ana = open();
+        ana.wait_saved();
+        ana.insert(0, "old secret");
+        ana.wait_saved();
+        drop(ana);
+
+        backend.service.request("DELETE", &format!("/documents/{id}"), "").unwrap();
+        let new = json!({ "kind": "text", "id": id, "content": "new" });
+        backend.service.request("POST", "/documents", &new.to_string()).unwrap();
+
+        open().wait_stale();
+        let mut ana = open();
+        ana.wait_for_text("new");
+        ana.insert(3, "!");
+        ana.wait_saved();
+        wait_for_snapshot(&backend, id, "new!");
+    }
 }

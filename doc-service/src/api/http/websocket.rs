@@ -47,6 +47,8 @@ pub struct JoinQuery {
     echo: Switch,
     /// `pulse=1`: enables heartbeats.
     pulse: HeartbeatMode,
+    /// The creation time of the document that the client has a copy of, in Unix milliseconds.
+    copy_created: Option<u64>,
     /// The access token. Passed in the query because browsers cannot set headers on WebSocket requests.
     token: Option<String>,
 }
@@ -87,7 +89,15 @@ pub async fn upgrade(
             echo: query.echo == Switch::On,
             pulse: query.pulse,
         };
-        match Box::pin(authorize(&service, &incoming, token.or(query.token).as_deref(), id)).await {
+        let token = token.or(query.token);
+        let admit = async {
+            let authorization = authorize(&service, &incoming, token.as_deref(), id).await?;
+            if let Some(created) = query.copy_created {
+                socket::check_copy(&service, authorization.document(), created).await?;
+            }
+            Ok(authorization)
+        };
+        match Box::pin(admit).await {
             Ok(authorization) => socket::serve(socket, &incoming, service, authorization, extensions).await,
             Err(reason) => socket::reject(socket, &service, &reason).await,
         }

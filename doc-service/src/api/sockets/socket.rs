@@ -9,6 +9,7 @@ use axum::extract::ws::{CloseFrame, Message, WebSocket};
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
+use rustidocs_catalog::Catalog;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until, timeout};
@@ -65,6 +66,21 @@ pub async fn authorize(
     let authorization = Authorization::begin(Arc::clone(&service.auth), claims, id).await?;
     incoming.admit_websocket(&authorization)?;
     Ok(authorization)
+}
+
+/// Checks that a client's copy belongs to the document that has this id now. `created` is the creation time
+/// of the copy's document, in Unix milliseconds.
+///
+/// # Errors
+/// Fails if that document was deleted and its id was reused, or if the cluster is unavailable.
+pub async fn check_copy(service: &Service, id: &DocumentId, created: u64) -> Result<(), CloseReason> {
+    match Catalog::new(service.client.clone()).is_replaced(id, created).await {
+        Ok(true) => Err(CloseReason::Deleted),
+        Ok(false) => Ok(()),
+        // The room reports the damage.
+        Err(error) if error.is_corruption() => Ok(()),
+        Err(error) => Err(CloseReason::ClusterUnavailable(error.to_string())),
+    }
 }
 
 /// Serves one client until it disconnects or the service closes the connection.

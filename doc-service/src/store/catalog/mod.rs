@@ -200,7 +200,7 @@ impl Catalog {
         {
             return Ok(meta);
         }
-        let meta = Meta { sharing: Sharing::default(), ..Meta::default_for(id, now_ms()) };
+        let meta = Meta { sharing: Sharing::default(), is_implicit: true, ..Meta::default_for(id, now_ms()) };
         Ok(if is_restricted { meta } else { self.without_owner(meta) })
     }
 

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use rustidocs_document::catalog::Meta;
 use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 use serde_json::{Value, json};
 
@@ -256,4 +257,41 @@ fn diff_falls_back_to_whole_lines_only_to_keep_markup_valid() {
         Vec::from_iter(root.get(&path)["runs"].as_array().unwrap().iter().map(|run| run["text"].clone()));
     assert_eq!(texts[..2], ["- [ ] task\n", "- [x] task\n"]);
     assert_eq!(texts[2..], ["\n- on ", "Monday", "Friday", "\n\n", "| tea | 3 |\n", "| tea | 5 | 6 |"]);
+}
+
+#[test]
+fn retry_is_not_applied_again_after_a_restore_from_the_trash() {
+    let (_stage, root) = start_fixture(&[]);
+    let create = || root.request("POST /documents", json!({ "kind": "text", "id": "orders" }));
+    let order = json!({ "commands": [{ "do": "append", "text": "tea;" }], "idempotency_key": "order-1" });
+    let send = || root.request("POST /documents/orders/commands", order.clone());
+    create();
+    let first = send();
+
+    root.request("DELETE /documents/orders", NULL);
+    root.request("POST /trash/orders/restore", NULL);
+    assert_eq!(send(), first);
+    assert_eq!(root.get("/documents/orders/content?as=text"), "tea;");
+
+    // A new document with the same id has not seen the request.
+    root.request("DELETE /documents/orders", NULL);
+    create();
+    send();
+    assert_eq!(root.get("/documents/orders/content?as=text"), "tea;");
+}
+
+#[tokio::test]
+async fn copy_can_sync_after_a_restore_but_not_after_its_id_is_reused() {
+    let (stage, root) = start_fixture(&[]);
+    let create = || root.request("POST /documents", json!({ "kind": "text", "id": "plan", "content": "a" }));
+    let created: Meta = serde_json::from_value(create()).unwrap();
+    let path = format!("plan?token={}&copy_created={}", root.token, created.created);
+
+    root.request("DELETE /documents/plan", NULL);
+    root.request("POST /trash/plan/restore", NULL);
+    assert_eq!(Ws::join(&stage.address(), &path).await.text(), "a");
+
+    root.request("DELETE /documents/plan", NULL);
+    create();
+    assert_eq!(Ws::connect(&stage.address(), &path).await.wait_closed().await.code, 4410);
 }

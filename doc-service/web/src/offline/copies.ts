@@ -148,6 +148,11 @@ export class OpenCopy {
     addEventListener('pagehide', this.write)
   }
 
+  /** The document's creation time, in Unix milliseconds. It tells the document from a later one with the same id. */
+  get created(): number {
+    return Date.parse(this.info.created)
+  }
+
   /**
    * Marks the document as changed. `make` returns the content. It is called immediately on the first change,
    * and later calls are throttled.

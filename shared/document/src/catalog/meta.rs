@@ -70,6 +70,10 @@ pub struct Meta {
     /// until an administrator confirms the sharing settings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub quarantined: bool,
+    /// True if the document was created by its first edit. It may then be a client's copy of a document whose
+    /// metadata was lost, so `created` does not identify it.
+    #[serde(skip)]
+    pub is_implicit: bool,
     /// The approximate size of the content and images, in bytes.
     #[serde(skip)]
     pub stored_bytes: u64,
@@ -121,6 +125,7 @@ impl Meta {
             charged_to: String::new(),
             shared_folders: Vec::new(),
             quarantined: false,
+            is_implicit: false,
             stored_bytes: 0,
             sharing_version: 0,
             damaged: false,
@@ -135,6 +140,13 @@ impl Meta {
     /// The folder path that an earlier version stored, if the document has not been migrated yet.
     pub fn legacy_folder(&self) -> &str {
         if self.folder_id.is_empty() { &self.folder } else { "" }
+    }
+
+    /// Returns true if this document has taken the id of another one, which was created at `created`. A copy
+    /// of that one must not be merged into it.
+    pub fn replaces(&self, created: u64) -> bool {
+        // Damaged metadata can lack the time.
+        !self.is_implicit && self.created != 0 && self.created != created
     }
 
     /// The options for loading the document.
@@ -172,6 +184,7 @@ impl MetaLookup {
                 "modified" => meta.modified = value.parse().unwrap_or(0),
                 "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
                 "keep_deleted" => meta.keep_deleted = value == "1",
+                "implicit" => meta.is_implicit = value == "1",
                 "folder_id" => meta.folder_id = value.to_owned(),
                 "folder" => meta.folder = value.to_owned(),
                 "former_paths" => meta.former_paths = value.to_owned(),
@@ -203,6 +216,14 @@ mod tests {
             MetaLookup::Document(meta) => meta.sharing,
             other => panic!("{other:?}"),
         }
+    }
+
+    #[test]
+    fn only_a_document_that_was_created_on_purpose_replaces_another() {
+        let meta = Meta::default_for(&"plan".parse().unwrap(), 2);
+        assert!(meta.replaces(1) && !meta.replaces(2));
+        assert!(!Meta { is_implicit: true, ..meta.clone() }.replaces(1));
+        assert!(!Meta { created: 0, ..meta }.replaces(1));
     }
 
     #[test]

@@ -57,6 +57,7 @@ impl Driver {
                 let (document, folder) = (&self.opening.document, &self.context.folder);
                 self.context.in_use.lock().insert(document.clone());
                 if fs::read(&marker).ok() != downloaded
+                    && self.created.is_none_or(|created| folder.created(document) == Some(created))
                     && let Some(copy) = folder.read_local_copy(document, self.opening.kind)
                 {
                     self.room.merge_local_copy(&copy);

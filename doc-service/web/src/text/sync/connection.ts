@@ -71,7 +71,7 @@ export class TextConnection {
   ) {
     this.journal = new Journal(document, () => session.report({ kept: false }))
     const provider = new WebsocketProvider(socketUrl('/ws'), encodePathId(document), this.doc, {
-      params: { saved: '1', pulse: '1' },
+      params: { saved: '1', pulse: '1', ...(copy && { copy_created: String(copy.created) }) },
       protocols: session.protocols,
       connect: false,
       disableBc: true,
