@@ -10,6 +10,9 @@ use shared::format::FORMAT_MAX;
 
 use super::Deployment;
 
+/// The guide says to wait for this message. Unlike the HTTP API, it is the same in earlier builds.
+const FAULT_TOLERANT: &str = "can survive the loss of any one machine";
+
 #[test]
 fn users_keep_typing_during_an_upgrade() {
     run_isolated(|| {
@@ -22,7 +25,7 @@ fn users_keep_typing_during_an_upgrade() {
         let mut team = Deployment::on(servers, &first);
         team.join(1, 0);
         team.join(2, 0);
-        team.wait_until_fault_tolerant(0);
+        team.wait_for_doctor(0, FAULT_TOLERANT);
         team.add_typists();
         team.wait_for_progress("starting", None);
 
@@ -38,7 +41,7 @@ fn users_keep_typing_during_an_upgrade() {
             team.wait_for_progress("a stop", Some(machine));
             team.servers.install(machine, programs);
             team.restart(machine);
-            team.wait_until_fault_tolerant(machine);
+            team.wait_for_doctor(machine, FAULT_TOLERANT);
             team.wait_for_progress(if programs.is_some() { "a downgrade" } else { "an upgrade" }, None);
         }
 
