@@ -68,6 +68,11 @@ impl FolderTree {
         let mut inheritance = self.inheritance(&Place::containing(meta));
         if meta.folder_id.is_empty() {
             inheritance.folders.extend(meta.shared_folders.iter().filter_map(|id| self.entry(id)));
+            // Those shared folders have become team folders.
+            let is_for_administrators = |id: &String| {
+                self.get(id).is_some() && self.inheritance(&Place::Folder(id.clone())).includes_administrators
+            };
+            inheritance.includes_administrators |= meta.shared_folders.iter().any(is_for_administrators);
         }
         inheritance
     }

@@ -87,6 +87,21 @@ fn migration_changes_nobodys_role() {
     }
 }
 
+/// Documents in the trash are not migrated until they are restored.
+#[test]
+fn administrators_manage_an_unmigrated_document_only_if_it_was_in_a_shared_folder() {
+    let anas = Sharing { owner: "ana".into(), ..Sharing::default() };
+    let record = json!({ "path": "Team", "sharing": anas, "version": "1" }).to_string();
+    let mut tree = FolderTree::default();
+    tree.adopt_folders(&legacy_folders([("folder:team", record.as_bytes())].into_iter()));
+
+    let administrator = Claims { scope: TokenScope::Everything, role: AccessRole::Admin, ..editor("ben") };
+    let private = Meta { sharing: anas, ..Meta::default_for(&"plan".parse().unwrap(), 1) };
+    let shared = Meta { shared_folders: vec!["team".into()], ..private.clone() };
+    assert_eq!(tree.granted_role(&administrator, &shared), Some(AccessRole::Admin));
+    assert_eq!(tree.granted_role(&administrator, &private), None);
+}
+
 #[test]
 fn path_leads_only_to_the_callers_own_folders() {
     let mut tree = FolderTree::default();
