@@ -100,7 +100,8 @@ fn guest_reviewed_minutes_can_be_opened_in_libreoffice() {
         let (table, picture) = ("<table:table ", "<draw:image");
         for part in [
             "<text:h ",
-            "Minutes of May",
+            "Of which day?",
+            "Minutes",
             "<text:list ",
             "Dates",
             table,
