@@ -1,5 +1,7 @@
 //! Axis scales with ticks at round numbers.
 
+use std::collections::BTreeSet;
+
 use rustidocs_sheet::Locale;
 use rustidocs_sheet::chart::ChartAxis;
 use rustidocs_sheet::format::{self, NumberFormat};
@@ -97,15 +99,22 @@ impl Scale {
     }
 
     /// Returns a category scale. Point `n` (zero-based) is at `n + 0.5`. `length` is the axis length in
-    /// pixels. Labels that do not fit are skipped.
+    /// pixels. Labels that do not fit are shortened, or else skipped.
     pub(super) fn categorical(names: &[String], length: f64, is_horizontal: bool, axis: &ChartAxis) -> Scale {
+        const SHORTEST: f64 = 50.0;
         const LONGEST: f64 = 130.0;
         let (count, size) = (names.len().max(1), LETTERS);
         let slot = length / count as f64;
         let widest = names.iter().map(|name| text_layout::width(name, size)).fold(0.0, f64::max).min(LONGEST);
         let needed = if is_horizontal { widest + size } else { size * 1.1 };
-        let every = (needed / slot).ceil().max(1.0) as usize;
-        let room = if is_horizontal { slot * every as f64 - size * 0.6 } else { LONGEST };
+        let gap = size * 0.6;
+        // A bar without a label looks like part of its neighbor's category.
+        let can_shorten = is_horizontal && slot >= SHORTEST && {
+            let shorten = |name: &String| text_layout::ellipsize(name, size, slot - gap);
+            BTreeSet::from_iter(names.iter().map(shorten)).len() == BTreeSet::from_iter(names).len()
+        };
+        let every = if can_shorten { 1 } else { (needed / slot).ceil().max(1.0) as usize };
+        let room = if is_horizontal { slot * every as f64 - gap } else { LONGEST };
         // Center each visible label within its group of skipped labels.
         let shown = names.iter().enumerate().skip((every - 1) / 2).step_by(every);
         let marks = shown.filter_map(|(place, name)| {
@@ -167,4 +176,21 @@ fn tick_labels(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: 
     let mut shown = formats.into_iter().map(in_format);
     let differ = |texts: &Vec<String>| texts.windows(2).all(|pair| pair[0] != pair[1]);
     shown.find(differ).unwrap_or_else(|| in_format(None))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn category_labels_are_shortened_unless_they_would_look_alike() {
+        let count = |names: [&str; 6]| {
+            Scale::categorical(&names.map(String::from), 330.0, true, &ChartAxis::default()).marks.len()
+        };
+        assert_eq!(count(["Central", "East", "North", "Overseas", "South", "West"]), 6);
+        assert_eq!(
+            count(["Customer 1", "Customer 2", "Customer 3", "Customer 4", "Customer 5", "Customer 6"]),
+            3
+        );
+    }
 }
