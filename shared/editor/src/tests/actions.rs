@@ -335,3 +335,16 @@ fn undoing_a_cut_conflicts_with_a_concurrent_reference_to_its_cells() {
     synchronize(&mut users);
     assert_clash(&users, ActionKind::Undo);
 }
+
+#[test]
+fn chart_follows_its_data_when_that_is_cut_and_pasted() {
+    let mut users = merge(&[json!({"do": "insert_chart", "range": "A1:C4"})], &[], &[]);
+    let plotted =
+        |user: &Fixture| user.sheet().charts().next().unwrap().1.range(user.sheet()).unwrap().name();
+    users[0].cut_and_paste("A1:C4", json!({"range": "A11"}));
+    assert_eq!(plotted(&users[0]), "A11:C14");
+    users[0].run_all([json!({"do": "undo"})]);
+    assert_eq!(plotted(&users[0]), "A1:C4");
+    users[0].cut_and_paste("A4:C4", json!({"range": "A11"}));
+    assert_eq!(plotted(&users[0]), "A1:C4", "a chart stays if only a part of its data moves");
+}

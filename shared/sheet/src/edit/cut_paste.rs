@@ -9,20 +9,23 @@ use shared::limits::{
 use yrs::Map;
 
 use super::cells::shared_key;
+use super::charts::changed_properties;
 use super::clipboard::trim_to_content;
 use super::merges::{merges_in, translate_merge};
 use super::{Axis, CellRange, EditError, Position};
+use crate::chart::{self, ChartChange};
 use crate::conflict::StepKind;
 use crate::data::notes;
 use crate::document::undo_stacks::UndoEntry;
-use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, store_reference};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
+use crate::formula::{REF_ERROR, reference_to, resolve_range};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
 use crate::rebase::Operation;
 use crate::{
-    CellKey, Dimension, DimensionKey, NAMES, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, key,
+    CellKey, Dimension, DimensionKey, NAMES, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS,
+    key,
 };
 
 /// Cut cells, identified by row and column id so they can be found even if another user moves them.
@@ -65,6 +68,8 @@ enum Holder {
     Cell(SheetId, Arc<str>),
     Name(String),
     DropDown(String),
+    /// The key of a chart's property in its sheet's map.
+    Chart(SheetId, String),
 }
 
 /// Formulas that refer to moved cells, with their new references.
@@ -73,6 +78,8 @@ pub(super) struct Followers {
     cells: Vec<(SheetId, Vec<PendingCell>)>,
     names: Vec<(String, String)>,
     lists: Vec<(String, String)>,
+    /// The sheet, key and value of each chart property.
+    charts: Vec<(SheetId, String, String)>,
 }
 
 /// Key and new content of a cell that is about to be written.
@@ -219,7 +226,7 @@ impl SheetDocument {
             Holder::Cell(id, key) => {
                 id == into.id() && taken.contains(key) || id == from.id() && cleared.contains(key)
             }
-            Holder::Name(_) | Holder::DropDown(_) => false,
+            Holder::Name(_) | Holder::DropDown(_) | Holder::Chart(..) => false,
         });
         let way_back = self.way_back(&moved);
         let is_long = |(_, cell): &PendingCell| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
@@ -295,11 +302,40 @@ impl SheetDocument {
         let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
             Some((id.clone(), list.retargeted(remap(&list.cells), list.source.cells().and_then(remap))?))
         });
+        let mut charts: Vec<_> =
+            self.workbook.sheets().iter().flat_map(|sheet| self.moved_chart_data(sheet, moved)).collect();
+        charts.retain(|(sheet, key, _)| !is_skipped(&Holder::Chart(sheet.clone(), key.clone())));
         Followers {
             cells: cells.collect(),
+            charts,
             names: names.filter(|(name, _)| !is_skipped(&Holder::Name(name.clone()))).collect(),
             lists: lists.filter(|(id, _)| !is_skipped(&Holder::DropDown(id.clone()))).collect(),
         }
+    }
+
+    /// Returns the changed properties of a sheet's charts whose data is moving. A data range cannot leave its
+    /// chart's sheet, but the references of explicit series can.
+    fn moved_chart_data(&self, sheet: &Sheet, moved: &MoveMapping<'_>) -> Vec<(SheetId, String, String)> {
+        let remap = |stored: &str| moved.remap_formula(stored, None, false);
+        let mut properties = Vec::new();
+        for (id, chart) in sheet.charts() {
+            let stored = chart.range(sheet).and_then(|data| reference_to(sheet, data, true, true));
+            let target = stored.and_then(|stored| resolve_range(&remap(&stored)?, &self.workbook));
+            let data = target.filter(|(home, _)| home.id() == sheet.id()).map(|(_, data)| data);
+
+            let mut series = chart.series.clone();
+            for cells in series.iter_mut().flat_map(|series| &mut series.cells) {
+                if let Some(new) = remap(cells) {
+                    *cells = new;
+                }
+            }
+            let series = (series != chart.series).then_some(series);
+            let changed = changed_properties(sheet, ChartChange { data, series, ..ChartChange::default() });
+            for (name, value) in changed.unwrap_or_default() {
+                properties.push((sheet.id().clone(), chart::key(id, &name), value));
+            }
+        }
+        properties
     }
 
     /// Stores the new references.
@@ -308,7 +344,10 @@ impl SheetDocument {
         edit: &mut SheetEdit,
         followers: Followers,
     ) -> Result<(), EditError> {
-        let Followers { cells, names, lists } = followers;
+        let Followers { cells, names, lists, charts } = followers;
+        for (sheet, key, value) in charts {
+            self.write_map(edit, &[SHEETS, &sheet], [(key, Some(value))])?;
+        }
         for (id, cells) in cells {
             self.rewrite_formulas(edit, &id, cells)?;
         }
@@ -340,13 +379,14 @@ impl SheetDocument {
             cols: invert(&moved.cols),
             whole: moved.whole,
         };
-        let Followers { cells, names, lists } = self.followers(&back, |_| false);
+        let Followers { cells, names, lists, charts } = self.followers(&back, |_| false);
         let mut staying = HashSet::new();
         for (sheet, cells) in cells {
             staying.extend(cells.into_iter().map(|(key, _)| Holder::Cell(sheet.clone(), key)));
         }
         staying.extend(names.into_iter().map(|(name, _)| Holder::Name(name)));
         staying.extend(lists.into_iter().map(|(id, _)| Holder::DropDown(id)));
+        staying.extend(charts.into_iter().map(|(sheet, key, _)| Holder::Chart(sheet, key)));
 
         let MoveMapping { from, to, rows, cols, whole } = back;
         ReturningCells { from: from.id().clone(), to: to.id().clone(), rows, cols, whole, staying }
@@ -366,6 +406,7 @@ impl SheetDocument {
         for (path, writes) in &step.writes {
             let holder = |key: &Arc<str>| match &path[..] {
                 [_, sheet, part] if **part == *key::CELLS => Some(Holder::Cell(sheet.clone(), key.clone())),
+                [_, sheet] => Some(Holder::Chart(sheet.clone(), key.to_string())),
                 [root] if **root == *NAMES => Some(Holder::Name(key.to_string())),
                 [root] if **root == *VALIDATIONS => Some(Holder::DropDown(key.to_string())),
                 _ => None,

@@ -34,7 +34,8 @@ fn conflict_on_same_cells(one: &Step, other: &Step) -> bool {
         (_, Reference) if one.is_reverted => matches!(one.kind, Paste | Move | MoveRecords),
         (Undo, Reference) => false,
         (kind, _) if one.is_reverted || kind == Undo => true,
-        // Values and references follow a cut. Charts and rules never do.
+        // Concurrent values and references follow a cut, but a new or changed chart does not.
+        (Cut, Attach | Retarget) => true,
         (Cut | Paste, Reference | Fill | Attach | Detach | Retarget | Insert | Overwrite) => false,
         (Cut | Paste | RemoveRecords | Separate, _) => true,
         // A move takes along what belongs to single cells, but it changes the ends of ranges.
