@@ -111,6 +111,7 @@ pub fn error_message(code: &ErrorCode, detail: &str) -> String {
         ErrorCode::InvalidTable => tr("A table needs a header row and at least one data row, and can’t overlap another table.").into(),
         ErrorCode::InvalidLink => tr("Links must start with https://, http://, mailto:, or #.").into(),
         ErrorCode::Uncalculated => tr("Some of the data couldn’t be calculated (#LIMIT!).").into(),
+        ErrorCode::SpilledCells => tr("A pivot table or array formula fills these cells. Change its settings or its source instead.").into(),
         ErrorCode::NotANumber => tr("Enter a number or date.").into(),
         ErrorCode::NotListed => tr("Choose a value from the list. Press Alt+↓ to open it.").into(),
         ErrorCode::NoData => tr("Select a range that contains data.").into(),

@@ -97,7 +97,7 @@ async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
     let show = |charts: Vec<Chart>, cells: &str| {
         let titles: gtk::StringList = [tr("Range").to_owned()]
             .into_iter()
-            .chain(charts.iter().map(|chart| chart.caption.clone()))
+            .chain(charts.iter().map(|chart| tr!("Chart: {caption}", caption = chart.caption)))
             .collect();
         parts.charts.replace(charts);
         parts.part.set_model(Some(&titles));

@@ -93,6 +93,9 @@ pub enum CommandRejection {
     /// The command must compare values, and one of them shows `#LIMIT!`.
     #[error("some of the data could not be calculated (#LIMIT!)")]
     Uncalculated,
+    /// The command would reorder or remove cells that a formula in another row has filled.
+    #[error("a pivot table or an array formula fills these cells")]
+    Spilled,
     /// The values have more rows or columns than the target range.
     #[error("the values do not fit in the range")]
     Overflow,
@@ -179,6 +182,7 @@ impl CommandRejection {
             CommandRejection::NoTable => ErrorCode::NoData,
             CommandRejection::NoNumber => ErrorCode::NotANumber,
             CommandRejection::Uncalculated => ErrorCode::Uncalculated,
+            CommandRejection::Spilled => ErrorCode::SpilledCells,
             CommandRejection::Overflow => ErrorCode::Overflow,
             CommandRejection::Value { reason, .. } => reason.code(),
             CommandRejection::Record { code, .. } => code.clone(),

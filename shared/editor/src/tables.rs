@@ -6,7 +6,7 @@ use rustidocs_calc::view::region::Region;
 use rustidocs_calc::view::sort::SortKey;
 use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::SheetAction;
-use rustidocs_sheet::{Axis, CellRange, EditError, Position, Selection};
+use rustidocs_sheet::{Axis, Cell, CellRange, EditError, Position, Selection};
 use shared::error_code::ErrorCode;
 use shared::limits::SORT_KEYS_MAX;
 
@@ -223,6 +223,7 @@ impl<'a> Table<'a> {
                 return Err(CommandRejection::Uncalculated);
             }
         }
+        self.check_rows_can_move(data, keys.iter().map(|key| key.col))?;
         Ok(SheetAction::Sort(data, self.values.sorted_rows(sheet, data, keys)))
     }
 
@@ -254,12 +255,42 @@ impl<'a> Table<'a> {
             return Err(EditError::Merged.into());
         }
 
+        self.check_rows_can_move(data, cols.iter().copied())?;
+
         let mut seen = HashSet::new();
         let is_duplicate = |row: &usize| {
             let keys = Vec::from_iter(cols.iter().map(|col| self.comparison_key(*row, *col)));
             keys.iter().any(Option::is_some) && !seen.insert(keys)
         };
         Ok((data, rows.filter(is_duplicate).collect()))
+    }
+
+    /// Fails if the values in these columns would stay in place while the cells next to them move.
+    fn check_rows_can_move(
+        &self,
+        data: CellRange,
+        mut cols: impl Iterator<Item = usize>,
+    ) -> Result<(), CommandRejection> {
+        let sheet = self.scope.sheet;
+        let mut pivot_tables =
+            sheet.pivot_cells().into_iter().filter_map(|at| self.values.pivot_range(sheet, at));
+        let is_spilled = |row: usize, col: usize| {
+            sheet.key_at(row, col).is_some_and(|key| {
+                sheet.cell(key).is_none() && self.values.formula_value(sheet.id(), key).is_some()
+            })
+        };
+        // An array that stays within its row moves with its formula.
+        let is_spilled_from_above = |row: usize, col: usize| {
+            let origin =
+                || (0..col).rev().find(|col| !is_spilled(row, *col)).and_then(|col| sheet.cell_at(row, col));
+            is_spilled(row, col) && !matches!(origin(), Some(Cell::Formula(_)))
+        };
+        if pivot_tables.any(|table| table.overlaps(&data))
+            || cols.any(|col| (data.first_row..=data.last_row).any(|row| is_spilled_from_above(row, col)))
+        {
+            return Err(CommandRejection::Spilled);
+        }
+        Ok(())
     }
 
     fn comparison_key(&self, row: usize, col: usize) -> Option<String> {

@@ -5,6 +5,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode
 
 use crate::images::DocumentImage;
 use crate::links::file_name;
+use pulldown_cmark::{Event, Tag};
+
+use crate::dialect::parse;
 
 /// Characters to percent-encode in a URL segment. All other characters are left unchanged so that cell ranges
 /// stay readable.
@@ -85,6 +88,18 @@ impl Embed {
         let sign = if Embed::parse(&self.url()).is_some() { "!" } else { "" };
         format!("{sign}[{}]({})", plain.trim(), self.url())
     }
+}
+
+/// Returns true if a document embeds a range or a chart from a spreadsheet.
+pub fn has_spreadsheet_embeds(source: &str) -> bool {
+    let is_embed = |event: &Event<'_>| match event {
+        Event::Start(Tag::Image { dest_url, .. }) => {
+            matches!(Embed::parse(dest_url), Some(Embed::Range { .. } | Embed::Chart { .. }))
+        }
+        _ => false,
+    };
+    // Most documents need not be parsed.
+    source.contains("/documents/") && parse(source).iter().any(|(event, _)| is_embed(event))
 }
 
 fn encode_segment(part: &str) -> PercentEncode<'_> {

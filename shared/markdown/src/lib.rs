@@ -42,7 +42,7 @@ pub use dialect::{
     split_image_width,
 };
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
-pub use embeds::Embed;
+pub use embeds::{Embed, has_spreadsheet_embeds};
 pub use images::{
     DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX, attachment_name, check_file, content_hash,
 };

@@ -201,6 +201,8 @@ error_codes! {
     NotANumber = "no_number", 422;
     /// The result depends on a cell that could not be calculated (`#LIMIT!`).
     Uncalculated = "uncalculated", 422;
+    /// The rows cannot be sorted or removed, because a pivot table or an array formula fills them.
+    SpilledCells = "spilled_cells", 422;
     /// The value is not in the cell's drop-down list.
     NotListed = "not_listed", 422;
     /// The range contains no data.

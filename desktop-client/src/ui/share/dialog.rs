@@ -174,7 +174,7 @@ impl Component for ShareDialog {
                 self.restriction.set(self.restriction_row(is_restricted, &sender));
             }
             ShareMsg::ShowLinks(list, meta) => {
-                self.warnings.set(warning_rows(&meta, list.has_hidden, &sender));
+                self.warnings.set(warning_rows(&meta, &list, &sender));
                 self.form.follow(list.policy);
                 replace_rows(&mut self.links, list.data);
             }
@@ -394,7 +394,7 @@ fn message_button(
     button.upcast()
 }
 
-fn warning_rows(meta: &Meta, has_hidden: bool, sender: &ComponentSender<ShareDialog>) -> Vec<adw::ActionRow> {
+fn warning_rows(meta: &Meta, list: &LinkList, sender: &ComponentSender<ShareDialog>) -> Vec<adw::ActionRow> {
     let mut rows = Vec::new();
     if meta.quarantined {
         let hint =
@@ -402,7 +402,11 @@ fn warning_rows(meta: &Meta, has_hidden: bool, sender: &ComponentSender<ShareDia
             then confirm.");
         rows.push(row(hint, "", [message_button(tr("Confirm access"), sender, || ShareMsg::ConfirmAccess)]));
     }
-    if let Some(text) = hidden_content_warning(meta, has_hidden) {
+    let embeds = list.has_embeds.then(|| {
+        tr("People see this document’s linked ranges and charts only if they can also open those \
+            spreadsheets.")
+    });
+    for text in hidden_content_warning(meta, list.has_hidden).into_iter().chain(embeds) {
         let row = row(text, "", []);
         row.add_prefix(&gtk::Image::from_icon_name("dialog-warning-symbolic"));
         row.add_css_class("warning");

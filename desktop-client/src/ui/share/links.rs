@@ -24,6 +24,9 @@ pub(super) struct LinkList {
     /// True if the document has content that readers receive without seeing it.
     #[serde(default)]
     pub has_hidden: bool,
+    /// True if the document embeds ranges or charts.
+    #[serde(default)]
+    pub has_embeds: bool,
     /// The team's rules for links.
     pub policy: LinkRules,
 }

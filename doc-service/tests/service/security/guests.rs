@@ -86,6 +86,16 @@ fn share_warns_about_hidden_text() {
     assert_eq!(has_hidden(), true);
 }
 
+#[test]
+fn share_warns_that_embeds_need_access_to_their_spreadsheet() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Report", "[Only a link](/documents/sales/values/A1)");
+    let has_embeds = || root.get(&format!("/documents/{id}/links"))["has_embeds"].take();
+    assert_eq!(has_embeds(), false);
+    root.append(&id, "\n\n![Sales](/documents/sales/values/A1)");
+    assert_eq!(has_embeds(), true);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn guest_is_marked_in_notes_and_cannot_replace_those_of_a_member() {
     let (stage, root) = start_fixture(&[]);

@@ -174,6 +174,8 @@ export function errorMessage(problem: Problem): string {
       return tr('Links must start with https://, http://, mailto:, or #.')
     case 'uncalculated':
       return tr('Some of the data couldn’t be calculated (#LIMIT!).')
+    case 'spilled_cells':
+      return tr('A pivot table or array formula fills these cells. Change its settings or its source instead.')
     case 'no_number':
       return tr('Enter a number or date.')
     case 'not_listed':

@@ -23,6 +23,7 @@ export const figures = {
   sheet: tr('Spreadsheet'),
   show: tr('Show'),
   cells: tr('Range'),
+  chartChoice: (caption: string) => tr('Chart: {caption}', { caption }),
   chart: tr('Chart'),
   insert: tr('Insert'),
   backToText: tr('Back to text'),

@@ -194,6 +194,7 @@ export const team = {
     removeHint: tr('They’ll lose access immediately, and their sharing links will stop working. Their documents will be kept.'),
     sharesHidden: tr('This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.'),
     sharesHiddenText: tr('This document has hidden text. Anyone with access can read it.'),
+    sharesEmbeds: tr('People see this document’s linked ranges and charts only if they can also open those spreadsheets.'),
     inDays: (count: number) => trn('In {count} day', 'In {count} days', count),
     never: tr('Never'),
     groups: {

@@ -60,6 +60,7 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
       address,
       h('p', { class: 'hint' }, messages.plainLinkHint),
       links.hiddenWarning,
+      links.embedsWarning,
       info.keep_deleted === true && h('p', { class: 'hint' }, messages.team.sharesDeleted),
       links.element,
     ])
@@ -74,6 +75,7 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
 class Links {
   readonly element: HTMLElement
   readonly hiddenWarning = h('p', { class: 'hint warning', hidden: true })
+  readonly embedsWarning = h('p', { class: 'hint warning', hidden: true }, messages.team.sharesEmbeds)
   private readonly forbidden = h('p', { class: 'hint', hidden: true }, messages.team.guestLinks.forbidden)
   private readonly form = h('div', { class: 'new-link' })
   private readonly path: string
@@ -121,8 +123,9 @@ class Links {
   }
 
   private async read(): Promise<void> {
-    const { data: links, has_hidden, policy } = await requestAll<LinkList>(this.path, { document: this.info.id })
+    const { data: links, has_hidden, has_embeds, policy } = await requestAll<LinkList>(this.path, { document: this.info.id })
     this.hiddenWarning.hidden = !has_hidden
+    this.embedsWarning.hidden = !has_embeds
     this.forbidden.hidden = policy.allowed
     this.form.hidden = !policy.allowed
     if (policy.max_days != null) fill(this.expires, ...lifetimeOptions(policy.max_days))

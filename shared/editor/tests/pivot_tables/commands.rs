@@ -1,5 +1,6 @@
 //! Examples of pivot tables, and of what depends on them.
 
+use rustidocs_editor::CommandRejection;
 use rustidocs_editor::pivot::{PivotDescription, PivotForm};
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_sheet::Position;
@@ -67,6 +68,32 @@ fn source_leaves_out_totals_and_grows_with_its_list_or_table() {
         book.run(json!({"do": "append_rows", "sheet": "Sheet1", "values": [["Rome", "tea", 1]]}));
         assert_eq!(book.shown()[3..], ["Rome|$1.00", "Grand Total|$21.00"]);
     }
+}
+
+#[test]
+fn total_that_is_added_later_is_not_counted_as_a_record() {
+    let mut book = by_shop();
+    book.run(type_in("Sheet1!A7", "Total"));
+    book.run(type_in("Sheet1!C7", "=SUM(C2:C6)"));
+    assert_eq!(book.shown(), BY_SHOP);
+
+    book.run(json!({"do": "append_rows", "sheet": "Sheet1", "values": [["Rome", "tea", 1]]}));
+    assert_eq!(book.shown()[3..], ["Rome|$1.00", "Grand Total|$21.00"]);
+}
+
+#[test]
+fn rows_that_a_formula_fills_cannot_be_sorted() {
+    let mut book = by_shop();
+    let sort = |range: &str, column: &str| json!({"do": "sort", "range": range, "by": [{"column": column, "descending": true}], "header": false});
+    book.run(type_in("Sheet2!C2", "a note about Bern"));
+    assert_eq!(book.try_run(sort("Sheet2!A2:C3", "C")).unwrap_err(), CommandRejection::Spilled);
+
+    book.run(type_in("Sheet1!H1", "=SEQUENCE(3)"));
+    assert_eq!(book.try_run(sort("Sheet1!H2:H3", "H")).unwrap_err(), CommandRejection::Spilled);
+
+    book.run(type_in("Sheet1!K1", "={1,2}"));
+    book.run(type_in("Sheet1!K2", "={3,4}"));
+    book.run(sort("Sheet1!K1:L2", "L"));
 }
 
 #[test]

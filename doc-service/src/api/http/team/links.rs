@@ -109,10 +109,19 @@ type ShareLinkPage = Page<LinkResponse>;
 pub struct LinkList {
     #[serde(flatten)]
     page: ShareLinkPage,
-    /// True if the document has hidden text, sheets, rows or columns, which all its readers can access.
-    has_hidden: bool,
+    #[serde(flatten)]
+    warnings: SharingWarnings,
     /// The team's rules for links.
     policy: LinkRules,
+}
+
+/// The ways in which a document's readers see more or less than a user who shares it may expect.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SharingWarnings {
+    /// True if the document has hidden text, sheets, rows or columns, which all its readers can access.
+    has_hidden: bool,
+    /// True if the document embeds ranges or charts, which only the readers of their spreadsheets can see.
+    has_embeds: bool,
 }
 
 /// A newly created link.
@@ -141,26 +150,30 @@ pub async fn list(Manager(request, query): Manager<Paged>) -> HttpResult<Json<Li
     let page = query.page().within(id.as_str());
     let page = page.select_by_key("links", links, |link| (link.created, link.id.clone()))?;
 
-    let hides = async {
+    let check = async {
         let permit = service.text_exports.acquire(claims.holder()).await?;
-        let hides = service.export(&id, move |document| {
+        let warnings = service.export(&id, move |document| {
             let _permit = permit;
-            hides_content(document.kind, &document.update)
+            find_warnings(document.kind, &document.update)
         });
-        hides.await
+        warnings.await
     };
-    // If in doubt, warn.
-    let has_hidden = !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
-    Ok(Json(LinkList { page: page.map(LinkResponse::from), has_hidden, policy: rules(&policy) }))
+    // If in doubt, warn about hidden content.
+    let warnings = timeout(HIDDEN_CHECK_DEADLINE, check).await.ok().and_then(Result::ok);
+    let warnings = warnings.unwrap_or(SharingWarnings { has_hidden: true, has_embeds: false });
+    Ok(Json(LinkList { page: page.map(LinkResponse::from), warnings, policy: rules(&policy) }))
 }
 
-/// Returns true if a document's state has content that the apps do not show to viewers.
-fn hides_content(kind: DocumentKind, state: &[u8]) -> Result<bool, ExportError> {
+fn find_warnings(kind: DocumentKind, state: &[u8]) -> Result<SharingWarnings, ExportError> {
     if kind == DocumentKind::Text {
-        return Ok(rustidocs_markdown::has_comments(&readable_snapshot_from_state(kind, state)?));
+        let text = readable_snapshot_from_state(kind, state)?;
+        return Ok(SharingWarnings {
+            has_hidden: rustidocs_markdown::has_comments(&text),
+            has_embeds: rustidocs_markdown::has_spreadsheet_embeds(&text),
+        });
     }
     let workbook = Workbook::from_state(state).map_err(|_| ExportError::Damaged)?;
-    Ok(workbook.sheets().iter().any(Sheet::hides_content))
+    Ok(SharingWarnings { has_hidden: workbook.sheets().iter().any(Sheet::hides_content), has_embeds: false })
 }
 
 /// Returns the links that work, or that may work again, with their effective role and expiry. Removes those

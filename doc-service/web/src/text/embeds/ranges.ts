@@ -42,7 +42,11 @@ export function promptRange(): Promise<string> {
       read<Excerpt>(id, `excerpts/${FIRST_CELL}`),
     ])
     if (sheet.value !== id) return
-    fill(part, part.options[0], ...charts.map(({ caption, address }) => h('option', { value: address }, caption)))
+    fill(
+      part,
+      part.options[0],
+      ...charts.map(({ caption, address }) => h('option', { value: address }, labels.chartChoice(caption))),
+    )
     cells.value ||= range.slice(0, range.lastIndexOf('!'))
   }
   let block = ''
