@@ -50,6 +50,9 @@ impl ClipboardCells {
         let range = cells.source(range);
         let result = |(index, at): (usize, Position)| Some((index, formula_result(here, at, values)?));
         cells.results = cells.positions().enumerate().filter_map(result).collect();
+        cells.detach_spilled_results(|at| {
+            values.pivot_style(here, here.key_at(at.row, at.col)?)?.number_format
+        });
         let (text, html) = (to_text(here, range, values), to_html(here, range, values));
         Ok((ClipboardCells { text: text.into(), cells: Arc::new(cells) }, html))
     }

@@ -3,6 +3,7 @@
 pub use rustidocs_formula::{PivotCell, PivotLine};
 use rustidocs_formula::{Value, is_pivot_item};
 use rustidocs_sheet::data::pivot::syntax::is_pivot_formula;
+use rustidocs_sheet::style::Align;
 use rustidocs_sheet::{Cell, CellKey, CellRange, Position, Sheet, Style};
 
 use crate::value::{CalcValue, Values};
@@ -54,8 +55,18 @@ impl Values {
 
     /// Returns the formatting that a pivot table gives a cell.
     pub fn pivot_style(&self, sheet: &Sheet, key: CellKey) -> Option<Style> {
-        let PivotCell { row, col, number_format, .. } = self.pivot_cell(sheet, key)?;
+        let PivotCell { offset, row, col, number_format, .. } = self.pivot_cell(sheet, key)?;
+        // If several rows have labels, the first one names the column fields instead of the columns.
+        let is_only_header = || {
+            let below = sheet.locate(key).and_then(|at| sheet.key_at(at.row + 1, at.col));
+            below
+                .and_then(|key| self.pivot_cell(sheet, key))
+                .is_some_and(|cell| cell.row != PivotLine::Labels)
+        };
+        let heads_numbers =
+            *row == PivotLine::Labels && *col != PivotLine::Labels && (offset[0] > 0 || is_only_header());
         Some(Style {
+            align: heads_numbers.then_some(Align::Right),
             bold: *row != PivotLine::Item || matches!(col, PivotLine::Subtotal | PivotLine::GrandTotal),
             fill: matches!(row, PivotLine::Labels | PivotLine::GrandTotal).then(|| FILL.to_owned()),
             number_format: number_format.clone(),

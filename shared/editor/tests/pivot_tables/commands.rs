@@ -97,6 +97,24 @@ fn rows_that_a_formula_fills_cannot_be_sorted() {
 }
 
 #[test]
+fn cells_that_are_copied_without_their_formula_are_pasted_as_values() {
+    for (range, cut, expected) in [
+        ("A2:B3", false, ["Bern", "$5.00"]),
+        ("A2:B3", true, ["Bern", "$5.00"]),
+        ("A1:B4", false, ["Shop", "Sum of Sold"]),
+    ] {
+        let mut book = by_shop();
+        let copy = json!({"do": "copy", "sheet": "Sheet2", "range": range, "cut": cut});
+        let text = book.try_run(copy).unwrap().copied.unwrap().text;
+        book.run(json!({"do": "paste", "sheet": "Sheet2", "range": "E1", "text": text}));
+        let sheet = book.sheet("Sheet2");
+        let shown =
+            [4, 5].map(|col| book.values().render(sheet, sheet.key_at(0, col).unwrap()).unwrap().text);
+        assert_eq!(shown, expected, "{range}");
+    }
+}
+
+#[test]
 fn record_next_to_a_total_is_part_of_the_source() {
     let mut book = sales();
     book.run(type_in("E6", "=SUM(C2:C5)"));

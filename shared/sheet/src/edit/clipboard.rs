@@ -103,6 +103,29 @@ impl Clipboard {
             .flat_map(|&row| (self.first_col..).take(self.cols).map(move |col| Position { row, col }))
     }
 
+    /// Turns the spilled [results](Self::results) whose formulas were not copied into values. They would
+    /// otherwise be pasted as blanks. `number_format` returns the format in which a cell is shown.
+    pub fn detach_spilled_results(&mut self, number_format: impl Fn(Position) -> Option<String>) {
+        let is_blank = self.cells.iter().all(|(content, _)| *content == CellInput::Nothing);
+        // A formula can only spill down and to the right.
+        let mut first_formula_col = usize::MAX;
+        for (index, result) in &self.results {
+            let row = self.rows[index / self.cols];
+            let col = self.first_col + index % self.cols;
+            let (content, style) = &mut self.cells[*index];
+            if *content != CellInput::Nothing {
+                first_formula_col = first_formula_col.min(col);
+            } else if col < first_formula_col {
+                *content = result.clone();
+                if let Some(format) = number_format(Position { row, col }) {
+                    style.get_or_insert_default().number_format.get_or_insert(format);
+                }
+                // There is nothing to move.
+                self.cut.take_if(|_| is_blank);
+            }
+        }
+    }
+
     /// Returns a cell's row and column within the copied cells, if it is one of them.
     fn offset(&self, row: usize, col: usize) -> Option<(usize, usize)> {
         self.rows.binary_search(&row).ok().zip(col.checked_sub(self.first_col).filter(|col| *col < self.cols))
