@@ -31,6 +31,9 @@ pub(super) enum Figure {
     Contents(Vec<(u8, String)>),
 }
 
+/// The font scales that are tried in turn until all of a table's columns fit.
+const TABLE_SCALES: [f32; 3] = [1.0, 0.85, 0.7];
+
 /// A text color.
 #[derive(Debug, Clone, Copy)]
 enum TextColor {
@@ -68,7 +71,10 @@ impl Drawing {
                 drawing.picture = Some((texture.clone(), area));
             }
             Figure::Cells(excerpt) => {
-                let has_room = drawing.add_cells(view, &excerpt.rows, width as f32);
+                let has_room = TABLE_SCALES.into_iter().any(|scale| {
+                    drawing = Drawing::default();
+                    drawing.add_cells(view, &excerpt.rows, width as f32, scale)
+                });
                 caption.push(&excerpt.range[..]);
                 caption.extend((excerpt.is_cut || !has_room).then(|| tr("Too large to show in full")));
             }
@@ -138,17 +144,19 @@ impl Drawing {
         self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
     }
 
-    /// Adds as many columns as fit. Returns false if any were left out.
-    fn add_cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32) -> bool {
+    /// Adds as many columns as fit at this font scale. Returns false if any were left out.
+    fn add_cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32, scale: f32) -> bool {
+        let padding = (PADDING[0] * scale).round();
         let cell = |cell: &ExcerptCell| {
             let bold = cell.bold.then(|| pango::AttrInt::new_weight(pango::Weight::Bold).into());
-            (layout(view, &cell.text, CELL_WIDTH_MAX, bold), cell.align)
+            let looks = bold.into_iter().chain([pango::AttrFloat::new_scale(scale.into()).into()]);
+            (layout(view, &cell.text, CELL_WIDTH_MAX, looks), cell.align)
         };
         let rows: Vec<Vec<_>> = rows.iter().map(|row| row.iter().map(cell).collect()).collect();
         let (columns, mut edges) = (rows.first().map_or(0, Vec::len), vec![0.0]);
         for column in 0..columns {
             let widest = rows.iter().filter_map(|row| Some(row.get(column)?.0.pixel_size().0)).max();
-            let right = edges[column] + widest.unwrap_or(0) as f32 + 2.0 * PADDING[0];
+            let right = edges[column] + widest.unwrap_or(0) as f32 + 2.0 * padding;
             if right > width && column > 0 {
                 break;
             }
@@ -159,7 +167,7 @@ impl Drawing {
         for row in rows {
             let mut height = 0;
             for ((layout, align), sides) in row.into_iter().zip(edges.windows(2)) {
-                let free = sides[1] - sides[0] - 2.0 * PADDING[0] - layout.pixel_size().0 as f32;
+                let free = sides[1] - sides[0] - 2.0 * padding - layout.pixel_size().0 as f32;
                 let before = match align {
                     Align::Left => 0.0,
                     Align::Center => (free / 2.0).round(),
@@ -167,7 +175,7 @@ impl Drawing {
                 };
                 height = height.max(layout.pixel_size().1);
                 self.labels.push((
-                    Point::new(sides[0] + PADDING[0] + before, self.height + PADDING[1]),
+                    Point::new(sides[0] + padding + before, self.height + PADDING[1]),
                     layout,
                     TextColor::Text,
                 ));
@@ -181,10 +189,15 @@ impl Drawing {
 }
 
 /// Lays out text wrapped at `width` pixels.
-fn layout(view: &gtk::Widget, text: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
+fn layout(
+    view: &gtk::Widget,
+    text: &str,
+    width: i32,
+    looks: impl IntoIterator<Item = pango::Attribute>,
+) -> pango::Layout {
     let layout = view.create_pango_layout(Some(&text.replace('\0', "\u{FFFD}")));
     let attributes = pango::AttrList::new();
-    look.into_iter().for_each(|look| attributes.insert(look));
+    looks.into_iter().for_each(|look| attributes.insert(look));
     layout.set_attributes(Some(&attributes));
     layout.set_auto_dir(false);
     layout.set_wrap(pango::WrapMode::WordChar);

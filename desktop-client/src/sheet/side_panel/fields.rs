@@ -92,6 +92,11 @@ pub(super) fn replace_fields(form: &gtk::Box, fields: Vec<gtk::Widget>) {
         form.append(field);
     }
 
+    // The new fields have no position yet, so scrolling to the focused one would jump to the top.
+    let viewport = form.ancestor(gtk::Viewport::static_type()).and_downcast::<gtk::Viewport>();
+    let set_scroll_to_focus =
+        |is_on| viewport.iter().for_each(|viewport| viewport.set_scroll_to_focus(is_on));
+    set_scroll_to_focus(false);
     let successor = key.and_then(|key| fields.iter().find_map(|field| find_named(field, &key)));
     if let Some(field) = successor.as_ref().or(fields.first()).filter(|_| focused.is_some())
         && !field.grab_focus()
@@ -101,6 +106,7 @@ pub(super) fn replace_fields(form: &gtk::Box, fields: Vec<gtk::Widget>) {
     for field in &old {
         form.remove(field);
     }
+    set_scroll_to_focus(true);
 }
 
 fn find_named(widget: &gtk::Widget, name: &str) -> Option<gtk::Widget> {

@@ -15,8 +15,9 @@ use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{flat_icon_button, with_accessible_name};
 use crate::ui::widgets::{hbox, scrolled_up_to, truncated_label, vbox};
 
-/// Height in pixels beyond which the items of a filter scroll.
-const ITEMS_HEIGHT_MAX: i32 = 170;
+/// A filter with more items shows them in a list that scrolls, and has this height in pixels.
+const UNSCROLLED_ITEMS_MAX: usize = 8;
+const ITEMS_HEIGHT: i32 = 180;
 
 const PERIODS: [(Option<DateGroup>, &str); 7] = [
     (None, msgid("Don’t group")),
@@ -439,7 +440,14 @@ impl Card<'_> {
 
         let hint = has_more
             .then(|| truncated_label(tr("Only the first items are listed.")).css_classes(["dim-label"]));
-        let list = scrolled_up_to(ITEMS_HEIGHT_MAX, &list).upcast();
+        let list = if items.len() > UNSCROLLED_ITEMS_MAX {
+            let scroller = scrolled_up_to(ITEMS_HEIGHT, &list);
+            // The panel scrolls too, and would give the list only its minimum height.
+            scroller.set_min_content_height(ITEMS_HEIGHT);
+            scroller.upcast()
+        } else {
+            list.upcast()
+        };
         self.frame(
             self.period(settings.by).into_iter().chain([list]).chain(hint.map(|it| it.build().upcast())),
         )

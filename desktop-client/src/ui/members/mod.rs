@@ -79,6 +79,10 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
     let panel = Panel::open(around, tr("Members"), (760, 680), &page, parts);
     let invite = panel.button(tr("Invite"), tr("Invite"), async |panel| panel.add(false).await);
     invite.add_css_class("suggested-action");
+    for entry in [&panel.parts.name, &panel.parts.email] {
+        let invite = invite.clone();
+        entry.connect_entry_activated(move |_| invite.emit_clicked());
+    }
     let token =
         panel.button(tr("Create API token"), tr("Create API token"), async |panel| panel.add(true).await);
     let buttons = wrap_box([invite, token, panel.groups_button(), panel.guest_links_button()]);
