@@ -275,9 +275,11 @@ pub async fn read(MetadataReader(request, _): MetadataReader) -> HttpResult<Json
     params(DocumentPath), request_body = Rename,
     responses((status = 200, description = "The document was updated.", body = Meta)))]
 pub async fn update(Editor(mut request, _): Editor, body: RequestBody) -> HttpResult<Json<Meta>> {
-    let body = request.receive_json(body).await?;
-    let DocumentRequest { service, claims, id, .. } = request;
-    let mut meta = service.info(&id).await?;
+    let body = body.json().await?;
+    let mut meta = request.service.info(&request.id).await?;
+    // Checked after the read, because a concurrent move may have taken the document away from the caller.
+    request.reauthorize().await?;
+    let DocumentRequest { service, claims, .. } = request;
     let shown = service.describe(&claims, meta.clone()).await?;
     let Rename { title, folder_id, folder } =
         patch::parse(body, &shown, &["title", "folder_id", "folder"], &DERIVED_FIELDS)?;
