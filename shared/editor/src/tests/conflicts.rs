@@ -36,6 +36,16 @@ impl Fixture {
         lost_values.map(|conflict| conflict.lost.value).collect()
     }
 
+    /// Returns the listed lost values in the row or column that a command deletes.
+    fn lost_values_deleted_by(&self, command: &Value) -> BTreeSet<String> {
+        let Some(cell) = command["range"].as_str().filter(|_| command["do"] == "delete") else {
+            return BTreeSet::new();
+        };
+        let line = |cell: &str| if command["axis"] == "rows" { at(cell).row } else { at(cell).col };
+        let is_deleted = |conflict: &Conflict| conflict.cell.as_deref().map(line) == Some(line(cell));
+        self.conflicts().into_iter().filter(is_deleted).map(|conflict| conflict.lost.value).collect()
+    }
+
     pub(super) fn resolve_all(&mut self, keep: &str) {
         let ids = Vec::from_iter(self.conflicts().into_iter().map(|conflict| conflict.id));
         self.run(json!({"do": "resolve_conflicts", "conflicts": ids, "keep": keep})).unwrap();
@@ -287,6 +297,8 @@ fn values_are_never_silently_lost() {
             let command = random_command(&mut random, &users[user], &format!("v{step}"));
             trace += &format!("\n{user}: {command}");
             let before = on_screen(&users[user]);
+            // Such a value stays listed while its column is deleted, but not once only its row is.
+            discarded.extend(users[user].lost_values_deleted_by(&command));
             // A rejected command changes nothing.
             let _ = users[user].run(command);
             let after = on_screen(&users[user]);
