@@ -1,8 +1,10 @@
 #!/bin/bash
 # Checks the packages in a directory, then boots a fresh Debian 12 with systemd to install, start, upgrade and
-# remove them. `cargo xtask test --package` runs this as root.
+# remove them. An ordinary user runs the hosting guides' commands there, exactly as they are written.
+# `cargo xtask test --package` runs this as root.
 set -euo pipefail
 packages=$(realpath "$1")
+guides=$(realpath "${0%/*}/../../../docs/hosting")
 root=$(mktemp -d /var/tmp/rustidocs-debian.XXXXXX)
 nspawn=(systemd-nspawn --quiet --directory "$root" --register=no --keep-unit --console=pipe)
 machine=
@@ -36,16 +38,27 @@ soon() {
 unit() { inside systemctl show --value --property "$1" rustidocs-server; }
 request() { inside curl -fsS --max-time 20 -H "Authorization: Bearer ${token-}" "http://127.0.0.1:8080/api/v1$1" "${@:2}"; }
 json() { request "$1" --json "$2" --output /dev/null; }
-has_the_text() { [ "$(request /documents/plan/content)" = "We meet on Monday." ]; }
+has_text() { [ "$(request "/documents/$1/content")" = "$2" ]; }
+has_the_text() { has_text plan "We meet on Monday."; }
+append() { json "/documents/$1/commands" "{\"commands\":[{\"do\":\"append\",\"text\":\"$2\"}]}"; }
+
+# Prints one of the commands under a heading in a guide. Arguments: the guide, the heading, and its number.
+guide() {
+    sed -n "/^## $2\$/,/^## /p" "$guides/$1.md" | sed -z 's/\\\n *//g' | sed -n 's/^    //p' | sed -n "$3p" | grep .
+}
+as_user() { inside runuser -u ana -- bash -ec "cd /tmp; $1"; }
 
 step "lintian finds no error"
 lintian --allow-root --fail-on error "$packages"/*.deb
 
 step "a new Debian 12 boots"
-mmdebstrap --quiet --variant=apt --include=systemd-sysv,dbus,curl,iproute2,man-db,procps bookworm "$root"
+mmdebstrap --quiet --variant=apt --include=systemd-sysv,dbus,curl,iproute2,man-db,procps,sudo bookworm "$root"
 chmod 755 "$root"
 cp "$packages"/rustidocs-server_*.deb "$root/server.deb"
 cp "$packages"/rustidocs_*.deb "$root/window.deb"
+echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' >"$root/etc/apt/apt.conf.d/unattended"
+echo "127.0.1.1 $(hostname)" >>"$root/etc/hosts"
+echo 'ana ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/ana"
 # The machine has no network, so its ports are isolated.
 "${nspawn[@]}" sh -c 'apt-get -qq update && apt-get -qq install -d --no-install-recommends /*.deb' </dev/null
 "${nspawn[@]}" --boot --private-network </dev/null >/dev/null &
@@ -53,13 +66,15 @@ machine=$!
 soon inside systemctl is-active multi-user.target
 
 step "the servers install, and start only when asked"
-apt_get install /server.deb >/dev/null
+inside useradd --create-home ana
+inside cp /server.deb /tmp/rustidocs-server_1.deb
+as_user "$(guide install "Install the servers on Debian" 1)" >/dev/null
 [ "$(unit ActiveState)" = inactive ]
 [ -z "$(inside systemd-analyze verify rustidocs-server.service 2>&1)" ]
 inside systemd-analyze security --threshold=20 rustidocs-server | tail -n 1
-inside systemctl --quiet enable --now rustidocs-server
-soon inside rustidocs-server health
-inside grep -q '^http://' $data/first-link
+link=$(as_user "$(guide install "Install the servers on Debian" 2); $(guide install "Install the servers on Debian" 3)")
+[[ $(request /session --json "{\"invitation\":\"${link#*#join=}\",\"name\":\"Ana\"}") == *'"role":"admin"'* ]]
+inside rustidocs-server health >/dev/null
 [ "$(inside ps -o user:20= -C rustidocs-server,rustidocs-node | sort -u)" = rustidocs ]
 [ "$(inside stat -c %a $settings $data | xargs)" = "600 700" ]
 [ "$(inside curl -so /dev/null -w '%{http_code}' http://127.0.0.1:8080/api/v1/documents)" = 401 ]
@@ -67,13 +82,41 @@ inside grep -q '^http://' $data/first-link
 step "texts, formulas and files work within the limits of the unit"
 token=$(inside runuser -u rustidocs -- rustidocs-server token --secret-file $data/secret --everything --role admin)
 json /documents '{"kind":"text","id":"plan"}'
-json /documents/plan/commands '{"commands":[{"do":"append","text":"We meet on Monday."}]}'
+append plan "We meet on Monday."
 json /documents '{"kind":"sheet","id":"shop"}'
 request /documents/shop/values/A1 -X PUT -d '{"values":[[6,"=A1*7"]]}' --output /dev/null
 [ "$(request '/documents/shop/content?as=csv' | tr -d '\r')" = 6,42 ]
 request '/documents/shop/content?as=xlsx' --output /shop.xlsx
 request '/imports?title=Shop' --data-binary @/shop.xlsx --output /dev/null
-inside runuser -u rustidocs -- rustidocs-server backup /tmp/docs.zip --data $data >/dev/null
+
+step "the guides' commands invite a user, take backups and restore them"
+guest=$(as_user "sudo $(guide setup "Invite users" 1)")
+token=${guest#*#} has_the_text
+json /documents '{"kind":"text","id":"ID","content":"Draft"}'
+as_user "$(guide install "Install the servers on Debian" 4); sudo mv docs.zip 2027-01-04.zip" >/dev/null
+as_user "sudo $(guide backup "Create a backup" 1)" >/dev/null
+[ "$(inside stat -c %a /tmp/docs.zip)" = 600 ]
+append ID " two"
+as_user "sudo $(guide backup "Back up only the changes" 1)" >/dev/null
+append plan " Or never."
+as_user "sudo $(guide backup Restore 2)" >/dev/null
+has_text ID Draft
+has_text plan "We meet on Monday. Or never."
+as_user "sudo $(guide backup Restore 1)" >/dev/null
+has_the_text
+
+step "after the loss of the data directory, a backup brings back the documents and their links"
+inside systemctl stop rustidocs-server
+as_user "sudo $(guide backup "Repair a damaged file" 1); sudo $(guide backup "Repair a damaged file" 2)" >/dev/null
+inside find $data -mindepth 1 -delete
+as_user "sudo $(guide backup Restore 1 | sed s/docs.zip/2027-01-05.zip/)" >/dev/null
+sed -i 's/^#RUSTIDOCS_BACKUPS=/RUSTIDOCS_BACKUPS=/' "$root$settings"
+inside systemctl start rustidocs-server
+token=${guest#*#} soon has_text ID "Draft two"
+[ "$(request '/documents/shop/content?as=csv' | tr -d '\r')" = 6,42 ]
+
+step "the service takes a backup by itself"
+soon inside sh -c 'ls /var/backups/rustidocs/rustidocs-*.zip'
 
 step "a killed service comes back"
 before=$(unit MainPID)
