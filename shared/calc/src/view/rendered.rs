@@ -117,7 +117,7 @@ impl Values {
         let (text, link) = (value.format_for_display(format.as_deref(), sheet.locale()), link(sheet, key));
         let text = own.font_family().and_then(|family| map_symbol_font(&text, family)).unwrap_or(text);
         Some(RenderedCell {
-            align: own.align.unwrap_or(align),
+            align: own.align.or(style.align).unwrap_or(align),
             number,
             error: matches!(value, CalcValue::Error(_)),
             bold: style.bold,

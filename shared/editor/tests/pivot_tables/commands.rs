@@ -4,6 +4,7 @@ use rustidocs_editor::CommandRejection;
 use rustidocs_editor::pivot::{PivotDescription, PivotForm};
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_sheet::Position;
+use rustidocs_sheet::style::Align;
 use serde_json::{Value, json};
 
 use crate::Book;
@@ -112,6 +113,18 @@ fn cells_that_are_copied_without_their_formula_are_pasted_as_values() {
             [4, 5].map(|col| book.values().render(sheet, sheet.key_at(0, col).unwrap()).unwrap().text);
         assert_eq!(shown, expected, "{range}");
     }
+}
+
+#[test]
+fn column_headings_line_up_with_their_numbers() {
+    let align = |book: &Book, row: usize, col: usize| {
+        let sheet = book.sheet("Sheet2");
+        book.values().render(sheet, sheet.key_at(row, col).unwrap()).unwrap().align
+    };
+    let mut book = by_shop();
+    assert_eq!([align(&book, 0, 0), align(&book, 0, 1)], [Align::Left, Align::Right]);
+    book.run(change(json!({"columns": [{"column": "Item"}]})));
+    assert_eq!([align(&book, 0, 1), align(&book, 1, 1)], [Align::Left, Align::Right]);
 }
 
 #[test]

@@ -215,6 +215,7 @@ impl Style {
         (self.underline, self.strike) = (self.underline || weaker.underline, self.strike || weaker.strike);
         self.color = self.color.take().or_else(|| weaker.color.clone());
         self.fill = self.fill.take().or_else(|| weaker.fill.clone());
+        self.align = self.align.or(weaker.align);
         self.number_format = self.number_format.take().or_else(|| weaker.number_format.clone());
         let (own, other) = (&mut self.borders, &weaker.borders);
         for (own, other) in [
