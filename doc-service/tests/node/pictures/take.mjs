@@ -6,10 +6,11 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, parse } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { browser, capture, moveToCell, moveToLine, newPage, openDesktop, openWeb, press, showComments, showHistory } from './apps.mjs'
 import { recordFailover } from './failover.mjs'
 import { printed, ROOT, run, start, startCluster, until } from './servers.mjs'
-import { startTeam } from './team.mjs'
+import { API_PRESENCE_MS, startTeam } from './team.mjs'
 
 const WIDE = [1100, 800]
 
@@ -46,6 +47,7 @@ const PICTURES = {
   async 'share.png' () {
     const page = await openWeb(ana, 'plan', WIDE)
     await moveToLine(page, 'Invite the press')
+    await page.setViewportSize({ width: 1100, height: 900 })
     await press(page, 'Share')
     await page.getByRole('dialog').getByText(ben.name).filter({ visible: true }).first().waitFor()
     return await capture(page)
@@ -65,6 +67,35 @@ const PICTURES = {
     await moveToCell(other, 'E5')
     await moveToCell(page, 'C7')
     await cursorShown(page, ana)
+    return await capture(page)
+  },
+
+  async 'pivot.png' () {
+    const regions = ['North', 'South', 'East', 'West']
+    const orders = Array.from({ length: 120 }, (_, order) =>
+      `2026-${String(order % 12 + 1).padStart(2, '0')}-15,${regions[Math.floor(order / 12) % 4]},${200 + order * 7919 % 900}`)
+    const content = ['Date,Region,Revenue', ...orders].join('\n')
+    const { id } = await ana.api('POST /documents', { kind: 'sheet', title: 'Sales', content })
+    const run = command => ana.api(`POST /documents/${id}/commands`, { commands: [command] })
+    await run({ do: 'format', range: 'C2:C121', style: { number_format: '$#,##0' } })
+    await run({
+      do: 'insert_pivot_table',
+      range: 'A1',
+      rows: [{ column: 'Date', by: 'quarter' }],
+      columns: [{ column: 'Region' }],
+      values: [{ column: 'Revenue' }]
+    })
+    const { results: [{ chart }] } = await run({ do: 'insert_chart', range: 'Sheet2!A1', title: 'Revenue by quarter' })
+    await run({ do: 'change_chart', sheet: 'Sheet2', chart, cell: 'A9' })
+    await run({ do: 'rename_sheet', sheet: 'Sheet2', name: 'Summary' })
+    await run({ do: 'move_sheet', sheet: 'Summary', position: 0 })
+    await run({ do: 'rename_sheet', sheet: 'Sheet1', name: 'Orders' })
+    await sleep(API_PRESENCE_MS)
+
+    const page = await openWeb(ana, id, [1230, 840])
+    await moveToCell(page, 'B3')
+    await page.getByRole('button', { name: /pivot table/i }).filter({ visible: true }).first().click()
+    await page.getByText('Filters').filter({ visible: true }).first().waitFor()
     return await capture(page)
   },
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { binary, client, ROOT, run, startService, temporaryDirectory } from './servers.mjs'
 
 /** How long the apps show an API client after its last edit. */
-const API_PRESENCE_MS = 10_000
+export const API_PRESENCE_MS = 10_000
 
 const sample = name => readFileSync(join(ROOT, 'xtask/src/run', name), 'utf8')
 
