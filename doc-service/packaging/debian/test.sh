@@ -73,7 +73,7 @@ as_user "$(guide install "Install the servers on Debian" 1)" >/dev/null
 [ -z "$(inside systemd-analyze verify rustidocs-server.service 2>&1)" ]
 inside systemd-analyze security --threshold=20 rustidocs-server | tail -n 1
 link=$(as_user "$(guide install "Install the servers on Debian" 2); $(guide install "Install the servers on Debian" 3)")
-[[ $(request /session --json "{\"invitation\":\"${link#*#join=}\",\"name\":\"Ana\"}") == *'"role":"admin"'* ]]
+[[ $(request /session --json "{\"invitation\":\"${link#*#join=}\"}") == *'"role":"admin"'* ]]
 inside rustidocs-server health >/dev/null
 [ "$(inside ps -o user:20= -C rustidocs-server,rustidocs-node | sort -u)" = rustidocs ]
 [ "$(inside stat -c %a $settings $data | xargs)" = "600 700" ]
