@@ -3,13 +3,14 @@
 
 use serde_json::{Value, json};
 use shared::limits::{MESSAGE_BYTES_MAX, UPDATE_NESTING_MAX};
+use yrs::{Map, WriteTxn};
 
 use super::encode::NewChild;
 use super::*;
 use crate::history::writer::UpdateWriter;
 use crate::text::anchor::AnchorSide;
 use crate::update::parser::Id;
-use crate::{ApplyOutcome, TextDocument, text};
+use crate::{ApplyOutcome, Document, TextDocument, text};
 
 pub(super) const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
 pub(super) const BLOCKNOTE: &str = include_str!("../../fixtures/rich/blocknote.json");
@@ -174,8 +175,10 @@ fn exported_tiptap_and_lexical_content_can_be_appended_unchanged() {
 
 #[test]
 fn empty_document_needs_an_editor() {
-    let (mut text, content) = (TextDocument::new(7).unwrap(), doc(&load(TIPTAP).0));
-    text.set_meta("title", "Plan").unwrap();
+    let mut titled = Document::new(DocumentKind::Text, 7);
+    titled.edit(|txn| _ = txn.get_or_insert_map(META).insert(txn, "title", "Plan")).unwrap();
+    let mut text = TextDocument::from_document(titled).unwrap();
+    let content = doc(&load(TIPTAP).0);
     assert_eq!(read(text.document(), None), Ok(None));
     assert_eq!(text.append_rich(&node(json!({ "type": "doc" }))), Ok(None));
     assert!(text.write_rich(&RootChoice::default(), Placement::End, &content, RichFormat::Json).is_err());

@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use shared::protocol::state_vector::ClientId;
-use yrs::{Map, MapRef, Text, TextRef, Transact, WriteTxn};
+use yrs::{Text, TextRef, Transact, WriteTxn};
 
 use super::anchor::{Anchor, AnchorSide};
 use super::delta::Delta;
@@ -22,7 +22,6 @@ use crate::{DocumentKind, META};
 pub struct TextDocument {
     document: Document,
     content: TextRef,
-    meta: MapRef,
     visible: VisibleText,
     observed: Changes,
     undo: Undo,
@@ -69,14 +68,15 @@ impl TextDocument {
     ///
     /// Returns [`EnginePanic`] if the document is broken, or a transaction on it is still open.
     pub fn from_document(document: Document) -> Result<TextDocument, EnginePanic> {
-        let (content, meta) = {
+        let content = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| EnginePanic)?;
-            (txn.get_or_insert_text(CONTENT), txn.get_or_insert_map(META))
+            txn.get_or_insert_map(META);
+            txn.get_or_insert_text(CONTENT)
         };
         let visible = document.read(|txn| VisibleText::new(&observer::visible_text(&content, txn)))?;
         let observed = observer::observe(&content);
         let undo = Undo::new(&document, &content, None);
-        Ok(TextDocument { document, content, meta, visible, observed, undo, typed: None })
+        Ok(TextDocument { document, content, visible, observed, undo, typed: None })
     }
 
     /// Returns the underlying document.
@@ -383,22 +383,6 @@ impl TextDocument {
     pub fn position(&self, anchor: &Anchor) -> Option<usize> {
         let unit = self.document.read(|txn| anchor.utf16_offset(&self.content, txn)).ok()??;
         Some(self.visible.utf16_to_scalar(unit as usize))
-    }
-
-    /// Returns a string from `meta`.
-    pub fn meta(&self, key: &str) -> Option<String> {
-        let value = self.document.read(|txn| self.meta.get(txn, key)).ok()??;
-        value.cast::<String>().ok()
-    }
-
-    /// Sets a string in `meta`. Returns the update to publish.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
-    pub fn set_meta(&mut self, key: &str, value: &str) -> Result<Option<Vec<u8>>, EnginePanic> {
-        let outcome = self.document.edit(|txn| _ = self.meta.insert(txn, key, value));
-        Ok(self.check_outcome(outcome)?.1)
     }
 
     fn undo_or_redo(&mut self, direction: Direction) -> Result<Option<TextChange>, EnginePanic> {

@@ -151,15 +151,6 @@ fn nul_is_an_ordinary_character() {
     }
 }
 
-#[test]
-fn metadata_is_replicated() {
-    let mut all = new_replicas(2);
-    let update = all[0].set_meta("title", "Notes").unwrap().unwrap();
-    all[1].apply(&[&update]);
-    assert_eq!(all[1].meta("title").as_deref(), Some("Notes"));
-    assert_eq!(all[1].meta("nothing"), None);
-}
-
 #[derive(Debug, Clone)]
 enum UserAction {
     Type { who: usize, at: usize, deleted: usize, typed: String },

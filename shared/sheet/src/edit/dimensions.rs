@@ -152,13 +152,9 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Restores deleted rows or columns to their old positions.
-    ///
-    /// # Errors
-    ///
-    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
-    /// document is corrupt.
-    pub fn undelete_dimension(
+    /// Restores deleted rows or columns to their old positions, as another user's undo would.
+    #[cfg(test)]
+    pub(crate) fn undelete_dimension(
         &mut self,
         sheet: &str,
         axis: Axis,
