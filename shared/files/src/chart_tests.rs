@@ -1,7 +1,8 @@
 //! Tests that imported charts keep their meaning, or are reported as lost.
 
 use rust_xlsxwriter::{
-    Chart, ChartDataLabel, ChartFormat, ChartTrendline, ChartTrendlineType, ChartType, Format, Workbook,
+    Chart, ChartAxisDisplayUnitType, ChartDataLabel, ChartDataTable, ChartFormat, ChartTrendline,
+    ChartTrendlineType, ChartType, Format, Workbook,
 };
 use rustidocs_calc::view::chart::Plot;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -180,4 +181,25 @@ fn chart_whose_meaning_would_change_is_reported_as_lost() {
         .set_values("S!C1:C3")
         .set_trendline(ChartTrendline::new().set_type(ChartTrendlineType::Linear));
     assert_eq!(lost(&trend), [0, 1]);
+}
+
+#[test]
+fn unknown_chart_features_are_reported() {
+    let unrecognized = |file: &[u8]| document(file).1.count(LossKind::Unrecognized);
+    let line = || chart(ChartType::Line, &["S!C1:C3"]);
+    assert_eq!(unrecognized(&file(&line())), 0);
+
+    assert_eq!(unrecognized(&file(line().set_drop_lines(true))), 1);
+    assert_eq!(unrecognized(&file(line().set_data_table(&ChartDataTable::new()))), 1);
+
+    for (units, expected) in
+        [(ChartAxisDisplayUnitType::Thousands, 0), (ChartAxisDisplayUnitType::Hundreds, 1)]
+    {
+        let mut scaled = line();
+        scaled.y_axis().set_display_unit_type(units);
+        assert_eq!(unrecognized(&file(&scaled)), expected);
+    }
+
+    let invented = replace_in_parts(&file(&line()), ("xl/charts/", "</c:ser>", "<c:glow/></c:ser>")).unwrap();
+    assert_eq!(unrecognized(&invented), 1);
 }

@@ -11,6 +11,7 @@ use shared::limits::CHART_SERIES_MAX;
 use super::chart_data::{ChartData, join_references, parse_references, plotted_series};
 use super::chart_export::JOINER;
 use super::theme::Theme;
+use super::unrecognized;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
 
@@ -136,6 +137,7 @@ pub(super) fn read(
         || has_lines && theirs.setting("dispBlanksAs").as_deref() == Some("span")
         || theirs.find_all("title").iter().any(|it| !it.joined_text("f").is_empty());
     losses.add_if(LossKind::ChartDetails, has_details || area.find_all("dLbls").iter().any(is_custom));
+    losses.add(LossKind::Unrecognized, unrecognized::count_in_chart(theirs));
     losses.add_if(LossKind::ExternalLinks, area.joined_text("f").replace("[0]", "").contains('['));
     Some(ImportedChart {
         kind,
@@ -233,12 +235,8 @@ fn read_axis(axis: &Element) -> ChartAxis {
     let scaling = |name| axis.child("scaling")?.setting(name);
     let bounds = ["min", "max"].map(|name| scaling(name)?.parse().ok());
     let format = axis.child("numFmt").filter(|it| it.is_false("sourceLinked"));
-    // The title may rely on display units, as in "Sales (millions)". Each comma divides by 1,000.
-    let units = axis.child("dispUnits").and_then(|it| match &*it.setting("builtInUnit")? {
-        "thousands" => Some(r#"#,##0,"K""#),
-        "millions" => Some(r#"#,##0.0,,"M""#),
-        _ => None,
-    });
+    // The title may rely on display units, as in "Sales (millions)".
+    let units = axis.child("dispUnits").and_then(display_format);
     ChartAxis {
         title: axis.child("title").map(title),
         logarithmic: scaling("logBase").map(|_| true),
@@ -247,6 +245,16 @@ fn read_axis(axis: &Element) -> ChartAxis {
         format: units
             .map(str::to_owned)
             .or_else(|| format?.attribute("formatCode").filter(|it| it != "General")),
+    }
+}
+
+/// Returns the number format for the display units of an axis, or `None` if they are not supported.
+pub(super) fn display_format(units: &Element) -> Option<&'static str> {
+    // Each comma divides by 1,000.
+    match &*units.setting("builtInUnit")? {
+        "thousands" => Some(r#"#,##0,"K""#),
+        "millions" => Some(r#"#,##0.0,,"M""#),
+        _ => None,
     }
 }
 

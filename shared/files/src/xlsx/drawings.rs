@@ -12,7 +12,7 @@ use shared::limits::{SHEET_CHARTS_MAX, SHEET_PICTURE_BYTES_MAX};
 
 use super::chart_data::ChartData;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, chart_export, charts, styles};
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, chart_export, charts, styles, unrecognized};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
@@ -57,6 +57,7 @@ pub(super) fn read(
                     package.visit_trees(part, &["chart"], |theirs| {
                         found.extend(charts::read(&theirs, sheet, theme, &place, data, losses))
                     })?;
+                    unrecognized::report_parts(package, part, losses)?;
                 }
             } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.find_all("blip").pop())
             {

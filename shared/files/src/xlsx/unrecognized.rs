@@ -1,18 +1,22 @@
-//! Reports the parts of a workbook and the elements of a worksheet that no other module imports or reports.
+//! Reports the parts of a workbook and the elements of its worksheets and charts that no other module imports
+//! or reports.
 
 use quick_xml::events::Event;
 
+use super::charts;
 use crate::FileError;
+use crate::element::Element;
 use crate::losses::{LossKind, Losses, is_listed};
 use crate::package::Package;
 
-/// The known kinds of relationships from a workbook or a worksheet.
+/// The known kinds of relationships from a workbook, a worksheet or a chart.
 const PARTS: &str = "worksheet chartsheet styles sharedStrings theme calcChain sheetMetadata externalLink \
                      customXml customProperty printerSettings drawing vmlDrawing comments threadedComment \
                      person hyperlink table image oleObject package vbaProject pivotTable \
                      pivotCacheDefinition slicer slicerCache timeline timelineCache richValueRel rdRichValue \
                      rdRichValueStructure rdRichValueTypes richStyles rdSupportingPropertyBag \
-                     rdSupportingPropertyBagStructure volatileDependencies";
+                     rdSupportingPropertyBagStructure volatileDependencies chartStyle chartColorStyle \
+                     themeOverride";
 
 /// The known children of a worksheet and of its extensions.
 const ELEMENTS: &str = "sheetPr dimension sheetViews sheetFormatPr cols sheetData sheetCalcPr \
@@ -21,6 +25,28 @@ const ELEMENTS: &str = "sheetPr dimension sheetViews sheetFormatPr cols sheetDat
                         headerFooter rowBreaks colBreaks customProperties ignoredErrors smartTags drawing \
                         legacyDrawing legacyDrawingHF oleObjects tableParts extLst AlternateContent \
                         conditionalFormattings sparklineGroups slicerList timelineRefs PLV";
+
+/// The known children of a chart, of its plot area, and of its groups, series and axes.
+const CHART_ELEMENTS: &str = "title autoTitleDeleted pivotFmts view3D floor sideWall backWall legend \
+                              plotVisOnly dispBlanksAs showDLblsOverMax extLst AlternateContent layout spPr \
+                              txPr barDir grouping scatterStyle varyColors dLbls gapWidth gapDepth overlap \
+                              shape marker smooth firstSliceAng holeSize hiLowLines idx order tx \
+                              invertIfNegative explosion dPt trendline errBars cat val xVal yVal axId \
+                              scaling delete axPos majorGridlines minorGridlines numFmt majorTickMark \
+                              minorTickMark tickLblPos crossAx crosses crossesAt crossBetween majorUnit \
+                              minorUnit baseTimeUnit majorTimeUnit minorTimeUnit auto lblAlgn lblOffset \
+                              noMultiLvlLbl tickLblSkip tickMarkSkip";
+
+/// Counts the unknown features in an element of a chart, such as a data table or drop lines.
+pub(super) fn count_in_chart(parent: &Element) -> usize {
+    let count = |child: &Element| match child.name() {
+        "plotArea" | "ser" => count_in_chart(child),
+        name if name.ends_with("Chart") || name.ends_with("Ax") => count_in_chart(child),
+        "dispUnits" => usize::from(charts::display_format(child).is_none()),
+        name => usize::from(!is_listed(CHART_ELEMENTS, name)),
+    };
+    parent.children.iter().map(count).sum()
+}
 
 /// Reports the unknown parts that a part refers to, such as data connections and form controls.
 pub(super) fn report_parts(
