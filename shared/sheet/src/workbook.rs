@@ -431,6 +431,12 @@ impl Sheet {
     /// Returns the cell with a stored key such as `r4:c2`, or `None` if the sheet has no such row or column.
     pub(crate) fn key_for_stored(&self, stored: &str) -> Option<CellKey> {
         let (row, col) = stored.split_once(':')?;
+        self.key_for_stored_ids(row, col)
+    }
+
+    /// Returns the cell with a [stored row](Self::stored_row) and a column id, or `None` if the sheet has no
+    /// such row or column.
+    pub fn key_for_stored_ids(&self, row: &str, col: &str) -> Option<CellKey> {
         let row = self.rows.arrangement().display_row(self.rows.key_for_id(row)?, col);
         Some(CellKey { row, col: self.cols.key_for_id(col)? })
     }

@@ -59,6 +59,10 @@ pub struct CellAnchor {
     pub row: String,
     /// Column id.
     pub col: String,
+    /// Id of the row under which the cell is stored. Unlike `row`, it stays with the cell if only the columns
+    /// beside it are sorted. Older comments do not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_row: Option<String>,
     /// The cell's content when the thread was created, possibly truncated.
     pub quote: String,
 }
@@ -225,6 +229,7 @@ impl CellAnchor {
             sheet: sheet.id().to_string(),
             row: sheet.rows().id(key.row).to_string(),
             col: sheet.cols().id(key.col).to_string(),
+            stored_row: Some(sheet.stored_row(key).into_owned()),
             quote: workbook.input_text(sheet, key).chars().take(Self::QUOTE_CHARS_MAX).collect(),
         })
     }
@@ -238,8 +243,12 @@ impl CellAnchor {
     /// Returns the cell's sheet and position, or `None` if it was deleted.
     pub fn position<'w>(&self, workbook: &'w Workbook) -> Option<(&'w Sheet, Position)> {
         let sheet = workbook.sheet(&self.sheet)?;
-        let key =
-            CellKey { row: sheet.rows().key_for_id(&self.row)?, col: sheet.cols().key_for_id(&self.col)? };
+        let key = match &self.stored_row {
+            Some(row) => sheet.key_for_stored_ids(row, &self.col)?,
+            None => {
+                CellKey { row: sheet.rows().key_for_id(&self.row)?, col: sheet.cols().key_for_id(&self.col)? }
+            }
+        };
         sheet.position(key).map(|(row, col)| (sheet, Position { row, col }))
     }
 

@@ -1,6 +1,7 @@
 //! Tests the JSON command format, and behavior that used to differ between the desktop and web apps.
 
 mod actions;
+mod attached;
 mod base;
 mod conflicts;
 mod duplicates;

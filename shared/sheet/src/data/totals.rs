@@ -8,7 +8,7 @@ use crate::formula::scan::{FormulaToken, scan};
 use crate::{Axis, Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
 /// Maximum number of trailing rows treated as totals, such as subtotal, tax and grand total.
-const TOTAL_ROWS_MAX: usize = 8;
+pub(crate) const TOTAL_ROWS_MAX: usize = 8;
 
 /// Maximum gap, in rows, between the end of a total's range and a new value. Beyond this, the range is not
 /// extended automatically.

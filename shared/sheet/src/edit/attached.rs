@@ -8,6 +8,7 @@ use shared::limits::RULE_BYTES_MAX;
 use yrs::Any;
 
 use super::charts::changed_properties;
+use super::rule_formulas::RuleReferences;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange, ChartSeries};
 use crate::conflict::StepKind;
@@ -18,6 +19,7 @@ use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALI
 /// The objects attached to a sheet, by id.
 pub(crate) struct AttachedRanges {
     rules: Vec<(Arc<str>, CellRange)>,
+    rule_references: Vec<RuleReferences>,
     /// Each chart's data range and position.
     charts: Vec<(String, Option<CellRange>, Position)>,
     /// Every chart in the workbook that has explicit series, paired with the ranges that it references on
@@ -68,6 +70,7 @@ impl SheetDocument {
         AttachedRanges {
             series: series.collect(),
             rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.range)).collect(),
+            rule_references: self.rule_references(here),
             charts: here.charts().map(chart).collect(),
             lists: self.workbook.validations.iter().map(list).collect(),
             groups: groups(here),
@@ -146,6 +149,7 @@ impl SheetDocument {
             self.add_step(StepKind::Retarget, sheet, range);
         }
         self.write_map(edit, &[SHEETS, sheet, key::STYLES], rules)?;
+        self.remap_rule_references(edit, sheet, &before.rule_references, &map)?;
         self.write_map(edit, &[SHEETS, sheet], charts)?;
         self.write_map(edit, &[VALIDATIONS], lists)
     }

@@ -17,12 +17,13 @@ use crate::chart::{self, ChartChange};
 use crate::conflict::StepKind;
 use crate::data::notes;
 use crate::document::undo_stacks::UndoEntry;
-use crate::formula::convert::{current_address, store_reference};
+use crate::formula::convert::{current_address, shifted, store_reference};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
 use crate::formula::{REF_ERROR, reference_to, resolve_range};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
 use crate::rebase::Operation;
+use crate::style::rules::{self, StoredRule};
 use crate::{
     CellKey, Dimension, DimensionKey, NAMES, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS,
     key,
@@ -70,6 +71,8 @@ enum Holder {
     DropDown(String),
     /// The key of a chart's property in its sheet's map.
     Chart(SheetId, String),
+    /// The key of a conditional format in its sheet's style map.
+    Rule(SheetId, String),
 }
 
 /// Formulas that refer to moved cells, with their new references.
@@ -80,6 +83,17 @@ pub(super) struct Followers {
     lists: Vec<(String, String)>,
     /// The sheet, key and value of each chart property.
     charts: Vec<(SheetId, String, String)>,
+    rules: Vec<MovedRule>,
+}
+
+/// A conditional format whose range or formula follows moved cells.
+struct MovedRule {
+    from: SheetId,
+    /// The rule's range before the move.
+    range: CellRange,
+    to: SheetId,
+    key: String,
+    json: String,
 }
 
 /// Key and new content of a cell that is about to be written.
@@ -226,7 +240,7 @@ impl SheetDocument {
             Holder::Cell(id, key) => {
                 id == into.id() && taken.contains(key) || id == from.id() && cleared.contains(key)
             }
-            Holder::Name(_) | Holder::DropDown(_) | Holder::Chart(..) => false,
+            Holder::Name(_) | Holder::DropDown(_) | Holder::Chart(..) | Holder::Rule(..) => false,
         });
         let way_back = self.way_back(&moved);
         let is_long = |(_, cell): &PendingCell| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
@@ -252,6 +266,11 @@ impl SheetDocument {
         self.add_step(StepKind::Paste, sheet, destination);
         if overwrites {
             self.add_step(StepKind::Overwrite, sheet, destination);
+        }
+        for rule in &followers.rules {
+            // The whole rule is replaced, which would overwrite any concurrent change to it.
+            self.add_step(StepKind::Detach, &rule.from, rule.range);
+            self.add_step(StepKind::Retarget, &rule.from, rule.range);
         }
         self.undo_stacks.lock().record_cut(way_back);
         self.unmerge_matching(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
@@ -305,9 +324,16 @@ impl SheetDocument {
         let mut charts: Vec<_> =
             self.workbook.sheets().iter().flat_map(|sheet| self.moved_chart_data(sheet, moved)).collect();
         charts.retain(|(sheet, key, _)| !is_skipped(&Holder::Chart(sheet.clone(), key.clone())));
+
+        let mut rules = Vec::new();
+        for sheet in self.workbook.sheets() {
+            rules.extend(sheet.rules().iter().filter_map(|rule| moved.remap_rule(sheet, rule)));
+        }
+        rules.retain(|rule| !is_skipped(&Holder::Rule(rule.from.clone(), rule.key.clone())));
         Followers {
             cells: cells.collect(),
             charts,
+            rules,
             names: names.filter(|(name, _)| !is_skipped(&Holder::Name(name.clone()))).collect(),
             lists: lists.filter(|(id, _)| !is_skipped(&Holder::DropDown(id.clone()))).collect(),
         }
@@ -344,7 +370,13 @@ impl SheetDocument {
         edit: &mut SheetEdit,
         followers: Followers,
     ) -> Result<(), EditError> {
-        let Followers { cells, names, lists, charts } = followers;
+        let Followers { cells, names, lists, charts, rules } = followers;
+        for MovedRule { from, to, key, json, .. } in rules {
+            if from != to {
+                self.write_map(edit, &[SHEETS, &from, key::STYLES], [(&*key, None::<String>)])?;
+            }
+            self.write_map(edit, &[SHEETS, &to, key::STYLES], [(key, Some(json))])?;
+        }
         for (sheet, key, value) in charts {
             self.write_map(edit, &[SHEETS, &sheet], [(key, Some(value))])?;
         }
@@ -379,7 +411,7 @@ impl SheetDocument {
             cols: invert(&moved.cols),
             whole: moved.whole,
         };
-        let Followers { cells, names, lists, charts } = self.followers(&back, |_| false);
+        let Followers { cells, names, lists, charts, rules } = self.followers(&back, |_| false);
         let mut staying = HashSet::new();
         for (sheet, cells) in cells {
             staying.extend(cells.into_iter().map(|(key, _)| Holder::Cell(sheet.clone(), key)));
@@ -387,6 +419,7 @@ impl SheetDocument {
         staying.extend(names.into_iter().map(|(name, _)| Holder::Name(name)));
         staying.extend(lists.into_iter().map(|(id, _)| Holder::DropDown(id)));
         staying.extend(charts.into_iter().map(|(sheet, key, _)| Holder::Chart(sheet, key)));
+        staying.extend(rules.into_iter().map(|rule| Holder::Rule(rule.from, rule.key)));
 
         let MoveMapping { from, to, rows, cols, whole } = back;
         ReturningCells { from: from.id().clone(), to: to.id().clone(), rows, cols, whole, staying }
@@ -406,6 +439,9 @@ impl SheetDocument {
         for (path, writes) in &step.writes {
             let holder = |key: &Arc<str>| match &path[..] {
                 [_, sheet, part] if **part == *key::CELLS => Some(Holder::Cell(sheet.clone(), key.clone())),
+                [_, sheet, part] if **part == *key::STYLES && key.starts_with(rules::KEY) => {
+                    Some(Holder::Rule(sheet.clone(), key.to_string()))
+                }
                 [_, sheet] => Some(Holder::Chart(sheet.clone(), key.to_string())),
                 [root] if **root == *NAMES => Some(Holder::Name(key.to_string())),
                 [root] if **root == *VALIDATIONS => Some(Holder::DropDown(key.to_string())),
@@ -426,6 +462,10 @@ impl MoveMapping<'_> {
 
     /// Returns a reference's new address if all the cells it refers to are being moved.
     fn remap_reference(&self, reference: &StoredReference<'_>) -> Option<Reference> {
+        self.remap_address(&current_address(self.from, reference)?)
+    }
+
+    fn remap_address(&self, old: &Reference) -> Option<Reference> {
         let part = |axis, part: Option<AddressPart>| {
             let (ids, whole) =
                 if axis == Axis::Row { (&self.rows, self.whole.0) } else { (&self.cols, self.whole.1) };
@@ -436,12 +476,63 @@ impl MoveMapping<'_> {
         };
         let corner =
             |old: Corner| Some(Corner { row: part(Axis::Row, old.row)?, col: part(Axis::Col, old.col)? });
-        let old = current_address(self.from, reference)?;
         let last = match old.last {
             Some(last) => Some(corner(last)?),
             None => None,
         };
         Some(Reference { first: corner(old.first)?, last })
+    }
+
+    /// Returns a conditional format after the move, or `None` if it does not change. It moves if all of its
+    /// cells do.
+    fn remap_rule(&self, home: &Sheet, rule: &StoredRule) -> Option<MovedRule> {
+        let destination = self.remap_range(rule.range).filter(|_| home.id() == self.from.id());
+        let is_moved = destination.is_some();
+        let formula = rule.formula(home).map(|formula| formula.stored);
+        let remapped = formula.as_deref().and_then(|stored| {
+            remap_moved_references(stored, [self.from, self.to], Some(home.id()), is_moved, |reference| {
+                self.remap_rule_reference(reference, rule.range, is_moved)
+            })
+        });
+        if !is_moved && remapped.is_none() {
+            return None;
+        }
+
+        let new_home = if is_moved { self.to } else { home };
+        let moved = StoredRule { range: destination.unwrap_or(rule.range), ..rule.clone() };
+        let order = home.kept_rules.get(&rule.id)?.order;
+        let (key, json) = new_home.rule_entry(&moved, order, remapped.or(formula).as_deref())?;
+        Some(MovedRule { from: home.id().clone(), range: rule.range, to: new_home.id().clone(), key, json })
+    }
+
+    /// Returns the new position of a range if all of its cells are being moved.
+    fn remap_range(&self, range: CellRange) -> Option<CellRange> {
+        let corner = |row, col| Corner {
+            row: Some(AddressPart { position: row, absolute: true }),
+            col: Some(AddressPart { position: col, absolute: true }),
+        };
+        let first = corner(range.first_row, range.first_col);
+        let last = Some(corner(range.last_row, range.last_col));
+        Some(CellRange::from(&self.remap_address(&Reference { first, last })?))
+    }
+
+    /// Returns the new address of a reference in a rule's formula, which stands for one reference in each of
+    /// the rule's `cells`. It follows if all of those do. If the rule itself moves, it is enough that the
+    /// first or the last one does, as with `=B2>B1`.
+    fn remap_rule_reference(
+        &self,
+        reference: &StoredReference<'_>,
+        cells: CellRange,
+        is_rule_moved: bool,
+    ) -> Option<Reference> {
+        let down = if self.whole.0 { 0 } else { cells.rows() as isize - 1 };
+        let across = if self.whole.1 { 0 } else { cells.cols() as isize - 1 };
+        let old = current_address(self.from, reference)?;
+        let by_first = self.remap_address(&old);
+        let by_last = shifted(&old, down, across)
+            .and_then(|last| self.remap_address(&last))
+            .and_then(|last| shifted(&last, -down, -across));
+        if is_rule_moved { by_first.or(by_last) } else { by_last.and(by_first) }
     }
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::anchors::{HostCell, add_tag};
 use super::{Axis, CellRange, EditError, Position};
 use crate::conflict::StepKind;
+use crate::data::totals::TOTAL_ROWS_MAX;
 use crate::formula::aggregates::paired_references;
 use crate::formula::convert::{current_address, replace_references};
 use crate::formula::stored::{StoredReference, references};
@@ -66,6 +67,36 @@ impl SheetDocument {
             // An earlier total of the same list has already extended this one.
             let Some(records) = self.sheet(sheet)?.summed_list(total, axis, end) else { continue };
             self.grow_list(edit, sheet, ListGrowth { axis, records, end }, Some((total, new)))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the totals below some rows that include every amount in their column of these rows.
+    pub(super) fn complete_totals(&self, here: &Sheet, rows: CellRange) -> Vec<Position> {
+        let below =
+            CellRange { first_row: rows.last_row + 1, last_row: rows.last_row + TOTAL_ROWS_MAX, ..rows };
+        let is_complete = |total: &Position| {
+            let mut ends = here.outermost_amounts(rows, total.col);
+            ends.all(|end| here.summed_list(*total, Axis::Row, end).is_none())
+        };
+        below.positions().filter(|at| self.workbook.is_total(here, *at, rows)).filter(is_complete).collect()
+    }
+
+    /// Extends [complete totals](Self::complete_totals) after their rows have been sorted. If a record has no
+    /// amount yet, its row is not in the total's range, and the sort may have put another record there.
+    pub(super) fn keep_totals_complete(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        rows: CellRange,
+        totals: &[Position],
+    ) -> Result<(), EditError> {
+        for total in totals {
+            for end in Vec::from_iter(self.sheet(sheet)?.outermost_amounts(rows, total.col)) {
+                if let Some(records) = self.sheet(sheet)?.summed_list(*total, Axis::Row, end) {
+                    self.grow_list(edit, sheet, ListGrowth { axis: Axis::Row, records, end }, None)?;
+                }
+            }
         }
         Ok(())
     }
@@ -293,6 +324,14 @@ impl GrowingList<'_> {
 }
 
 impl Sheet {
+    /// Returns the first and the last of these rows that have a number or a formula in a column.
+    fn outermost_amounts(&self, rows: CellRange, col: usize) -> impl Iterator<Item = usize> {
+        let has_amount =
+            |row: &usize| matches!(self.cell_at(*row, col), Some(Cell::Number(_) | Cell::Formula(_)));
+        let mut amounts = (rows.first_row..=rows.last_row).filter(has_amount);
+        [amounts.next(), amounts.next_back()].into_iter().flatten()
+    }
+
     /// Returns the records of the list that a total summarizes, or `None` if the total already reaches `end`.
     fn summed_list(&self, total: Position, axis: Axis, end: usize) -> Option<CellRange> {
         let Some(Cell::Formula(stored)) = self.cell_at(total.row, total.col) else { return None };

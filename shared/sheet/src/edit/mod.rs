@@ -10,6 +10,7 @@
 //! - `tables`: creates and expands tables. `duplicate`: duplicates a sheet.
 //! - `outline`: row and column groups. `undo`: undoes an action.
 //! - `attached`: keeps objects that are attached to cells in place during a reordering.
+//! - `rule_formulas`: updates the ranges in the formulas of conditional formats.
 //! - `sort`: sorts rows. `anchors`: re-anchors references. `growth`: extends the ranges that cover a list.
 //! - `reorder`: moves rows and columns. `filters`: shared filters. `autofill`: autofill.
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
@@ -44,6 +45,7 @@ mod reorder;
 mod replace;
 mod restore;
 mod revert;
+mod rule_formulas;
 mod rules;
 mod sheets;
 mod sort;

@@ -427,7 +427,7 @@ impl BlockMove {
     }
 }
 
-fn with_span(axis: Axis, target: &Reference, span: &dyn Fn(Span) -> Span) -> Reference {
+pub(super) fn with_span(axis: Axis, target: &Reference, span: &dyn Fn(Span) -> Span) -> Reference {
     let part = |corner: Corner| if axis == Axis::Row { corner.row } else { corner.col };
     let with = |corner: Corner, position: usize| {
         let moved = part(corner).map(|part| AddressPart { position, ..part });

@@ -75,6 +75,7 @@ impl SheetDocument {
         let planned: Vec<_> = planned.collect();
         let sort = here.rows.sorts.sort_entry(&slots, &sources, &pinned);
         let (entries, attached) = (self.sort_log_writes(&here.rows, sort)?, self.attached_ranges(here));
+        let totals = self.complete_totals(here, range);
 
         let mut edit = self.begin();
         self.add_step(if pinned.is_empty() { StepKind::Sort } else { StepKind::SortPart }, sheet, range);
@@ -89,6 +90,7 @@ impl SheetDocument {
             (at.rows() > 1 || !is_sorted(&at)).then_some(at)
         })?;
         self.mark_moving(&mut edit, sheet, false)?;
+        self.keep_totals_complete(&mut edit, sheet, range, &totals)?;
         Ok(edit)
     }
 
