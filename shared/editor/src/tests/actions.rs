@@ -169,6 +169,13 @@ fn typing(cell: &str, text: &str) -> Value {
 }
 
 #[test]
+fn fill_conflicts_with_a_record_that_is_pasted_over_the_total() {
+    let fill = json!({"do": "type_into", "range": "D2:D4", "text": "=C2*2"});
+    let paste = json!({"do": "paste", "range": "C5", "text": "40\n=SUM(C2:C5)"});
+    assert_clash(&merge(&[typing("C5", "=SUM(C2:C4)")], &[fill], &[paste]), ActionKind::Formula);
+}
+
+#[test]
 fn first_total_conflicts_with_a_record_above_its_range() {
     let record = [json!({"do": "insert", "range": "A2", "axis": "rows"}), typing("C2", "5")];
     assert_clash(&merge(&[], &[typing("C5", "=SUM(C2:C4)")], &record), ActionKind::Formula);

@@ -254,11 +254,32 @@ impl SheetDocument {
             let (at, _) = writes.iter().find(|(at, write)| {
                 self.conflicts_with_write(sheet, step, range, *at, write)
                     || own_kind == ActionKind::Undo && conflicts_with_undo(*at, write)
+                    || step.misses_new_record() && self.pushes_total_down(sheet, range, *at, &writes)
             })?;
             // Each user's record conflicts with the other's, which is one thing to check.
             let at = if step.kind == NewRecord { range.top_left() } else { *at };
             Some(Overlap { sheet: id.clone(), at, kinds: [step.shown_kind(), own_kind] })
         })
+    }
+
+    /// Returns true if some writes have put a record directly below a range, and the list's total below that.
+    /// The record is new, although its row is not.
+    fn pushes_total_down(
+        &self,
+        sheet: &Sheet,
+        range: CellRange,
+        at: Position,
+        writes: &[(Position, CellWrite<'_>)],
+    ) -> bool {
+        if at.row != range.last_row + 1 || !sheet.is_in_list(range, at.col) {
+            return false;
+        }
+        let column = CellRange { first_col: at.col, last_col: at.col, ..range };
+        let is_total = |cell: Position| self.workbook.is_total(sheet, cell, column);
+        let is_new_total = |(cell, write): &(Position, CellWrite<'_>)| {
+            cell.col == at.col && cell.row > at.row && !write.is_rewrite && is_total(*cell)
+        };
+        sheet.cell_at(at.row, at.col).is_some() && !is_total(at) && writes.iter().any(is_new_total)
     }
 
     /// Returns true if a cell has a formula that refers to any of a step's cells.
