@@ -1,8 +1,10 @@
 //! The commands for pivot tables. Each one enters a formula in one cell.
 
+use std::mem::discriminant;
+
 use rustidocs_calc::Values;
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
-use rustidocs_sheet::{Axis, CellRange, Position, Selection, SheetId};
+use rustidocs_sheet::{Axis, CellRange, Position, Selection, Sheet, SheetId};
 use shared::error_code::ErrorCode;
 
 use super::{CommandResult, Execution, with_new_sheet};
@@ -122,6 +124,9 @@ fn source_range(
         None => {
             let region = values.region(sheet, &selection).ok_or(CommandRejection::NoTable)?.range;
             let mut list = workbook.without_totals(sheet, region);
+            if list == region {
+                list = workbook.without_totals(sheet, extend_over_blank_rows(sheet, values, list));
+            }
             if selected.cols() > 1 && selected.cols() < sheet.cols().len() {
                 list = CellRange { first_col: selected.first_col, last_col: selected.last_col, ..list };
             }
@@ -139,4 +144,25 @@ fn source_range(
         return Err(reject(ErrorCode::Invalid, "a pivot table cannot be inside its own data"));
     }
     Ok(range)
+}
+
+/// Extends a list over single blank rows, as long as more records follow. A record has the same types of
+/// values as the one before the blank row, which tells it from a note or the header of another list.
+fn extend_over_blank_rows(sheet: &Sheet, values: &Values, mut list: CellRange) -> CellRange {
+    let cols = list.first_col..=list.last_col;
+    let types = |row: usize| {
+        let value = |col| Some(discriminant(&values.cell_value(sheet, sheet.key_at(row, col)?)));
+        Vec::from_iter(cols.clone().map(value))
+    };
+    let is_filled = |row: &usize| cols.clone().any(|col| sheet.cell_at(*row, col).is_some());
+    loop {
+        let next = list.last_row + 2;
+        let Some(last_row) = (next..).take_while(is_filled).last() else { return list };
+        // This could be a label and its value.
+        let is_pair = last_row == next && list.cols() <= 2;
+        if is_pair || types(next) != types(list.last_row) || types(next) == types(list.first_row) {
+            return list;
+        }
+        list.last_row = last_row;
+    }
 }

@@ -59,6 +59,23 @@ fn pivot_table_follows_edits_and_new_rows() {
 }
 
 #[test]
+fn source_continues_after_a_blank_row_only_if_more_records_follow() {
+    for (below, total) in [
+        (json!([["Rome", "tea", 1, "2026-05-01"], [], ["Rome", "jam", 2, "2026-05-02"]]), "$23.00"),
+        (json!([["Rome", "tea", 1, "2026-05-01"], ["Total", null, "=SUM(C2:C8)"]]), "$21.00"),
+        (json!([["Target", null, 100]]), "$20.00"),
+        (json!([["Shop", "Item", "Sold", "Date"], ["Rome", "tea", 1, "2026-05-01"]]), "$20.00"),
+    ] {
+        let mut book = sales();
+        book.run(json!({"do": "set_values", "range": "A8", "values": below}));
+        book.run(insert_by_shop());
+        let shown = book.shown();
+        assert_eq!(shown.last().unwrap(), &format!("Grand Total|{total}"));
+        assert!(!shown.concat().contains("(blank)"), "{shown:?}");
+    }
+}
+
+#[test]
 fn source_leaves_out_totals_and_grows_with_its_list_or_table() {
     for setup in [type_in("C7", "=SUM(C2:C6)"), json!({"do": "make_table", "range": "A1"})] {
         let mut book = sales();
