@@ -150,12 +150,19 @@ pub(super) fn read(
         };
         cells.push(ImportedCell { at: *at, value, formula: None });
     }
-    let lines = fitted_columns(&fields);
+    let mut lines = fitted_columns(&fields);
+    // Otherwise, a code that is typed later would be a number, which is not equal to the same code as text.
+    for col in codes.union(&ambiguous) {
+        lines.entry(*col).or_insert_with(|| column(*col, None)).style = Some(styles.len());
+    }
+    if !codes.is_empty() || !ambiguous.is_empty() {
+        styles.push(Style { number_format: Some("@".into()), ..Style::default() });
+    }
     let sheet = ImportedSheet {
         name: FIRST_NAME.to_owned(),
         cells,
         styles: looks,
-        lines,
+        lines: lines.into_values().collect(),
         ..ImportedSheet::default()
     };
     Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
@@ -226,7 +233,7 @@ fn is_digits(field: &str) -> bool {
 }
 
 /// Returns the widths of the columns whose longest field does not fit in the default width.
-fn fitted_columns(fields: &[(Position, Cow<'_, str>)]) -> Vec<ImportedDimension> {
+fn fitted_columns(fields: &[(Position, Cow<'_, str>)]) -> BTreeMap<usize, ImportedDimension> {
     // East Asian characters are twice as wide.
     let width = |line: &str| line.chars().map(|it| if it >= '\u{2e80}' { 2 } else { 1 }).sum::<usize>();
     let mut longest: BTreeMap<usize, usize> = BTreeMap::new();
@@ -236,11 +243,14 @@ fn fitted_columns(fields: &[(Position, Cow<'_, str>)]) -> Vec<ImportedDimension>
     }
     let fit = |(at, letters): (usize, usize)| {
         let pixels = (letters as f64 * DIGIT_PIXELS + PADDING_PIXELS).round().min(FITTED_PIXELS_MAX);
-        let range = DimensionRange { axis: Axis::Col, at, count: 1 };
-        let column = ImportedDimension { range, size: Some(pixels), hidden: false, style: None };
-        (pixels > Axis::Col.default_size()).then_some(column)
+        (pixels > Axis::Col.default_size()).then(|| (at, column(at, Some(pixels))))
     };
     longest.into_iter().filter_map(fit).collect()
+}
+
+fn column(at: usize, size: Option<f64>) -> ImportedDimension {
+    let range = DimensionRange { axis: Axis::Col, at, count: 1 };
+    ImportedDimension { range, size, hidden: false, style: None }
 }
 
 /// Returns a file's text, without the line that declares its separator, and the characters that were lost.
@@ -379,6 +389,9 @@ pub fn detect_decimal(text: &str, separator: char, locale: &Locale) -> char {
 
 #[cfg(test)]
 mod tests {
+    use rustidocs_sheet::Cell;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
+
     use super::*;
 
     fn detect_dialect(file: &[u8]) -> (String, char, char) {
@@ -434,6 +447,17 @@ mod tests {
         let (book, _) = read(file, None, &Locale::default()).unwrap();
         let last_row = book.sheets[0].cells[8..].iter().map(|it| matches!(it.value, CellInput::Text(_)));
         assert_eq!(last_row.collect::<Vec<_>>(), [true, true, false, false]);
+    }
+
+    #[test]
+    fn code_that_is_typed_after_the_import_is_text_too() {
+        let (mut document, _) = crate::tests::document(b"Zip,Amount\n02134,1\n90210,2");
+        for cell in ["A3", "A4", "B4"] {
+            document.enter_input(FIRST_SHEET, crate::tests::at(cell), "94105").unwrap();
+        }
+        let sheet = &document.workbook().sheets()[0];
+        let is_text = |(row, col)| matches!(sheet.cell_at(row, col), Some(Cell::Text(_)));
+        assert_eq!([(2, 0), (3, 0), (3, 1)].map(is_text), [true, true, false]);
     }
 
     #[test]

@@ -14,10 +14,11 @@ const FRACTION_DIGITS_MAX: usize = 3;
 /// Currency symbols, plus the ISO 4217 codes that cannot be mistaken for units or ordinary words. If one
 /// entry is a prefix of another, the longer entry comes first.
 const CURRENCIES: &[&str] = &[
-    "US$", "R$", "A$", "C$", "zł", "Kč", "kr.", "kr", "Fr.", "Rs.", "Rs", "TL", "AED", "ARS", "AUD", "BGN",
-    "BRL", "CAD", "CHF", "CLP", "CNY", "CZK", "DKK", "EGP", "EUR", "GBP", "HKD", "HUF", "IDR", "ILS", "INR",
-    "ISK", "JPY", "KES", "KRW", "KWD", "KZT", "MXN", "MYR", "NGN", "NOK", "NZD", "PHP", "PKR", "PLN", "QAR",
-    "RON", "RSD", "RUB", "SAR", "SEK", "SGD", "THB", "TRY", "TWD", "UAH", "USD", "VND", "ZAR",
+    "US$", "CA$", "AU$", "NZ$", "HK$", "MX$", "NT$", "CN¥", "R$", "A$", "C$", "zł", "Kč", "kr.", "kr", "Fr.",
+    "Rs.", "Rs", "TL", "AED", "ARS", "AUD", "BGN", "BRL", "CAD", "CHF", "CLP", "CNY", "CZK", "DKK", "EGP",
+    "EUR", "GBP", "HKD", "HUF", "IDR", "ILS", "INR", "ISK", "JPY", "KES", "KRW", "KWD", "KZT", "MXN", "MYR",
+    "NGN", "NOK", "NZD", "PHP", "PKR", "PLN", "QAR", "RON", "RSD", "RUB", "SAR", "SEK", "SGD", "THB", "TRY",
+    "TWD", "UAH", "USD", "VND", "ZAR",
 ];
 
 /// The digits of a number.
