@@ -18,10 +18,13 @@ const SOURCES: &str = "deb-src [signed-by=/usr/share/keyrings/debian-archive-key
 /// Suite options: continue after a failure, and skip checks of Redis's internal encodings.
 const OPTIONS: [&str; 3] = ["--durable", "--ignore-encoding", "--ignore-digest"];
 
-/// A test that would hang on our node and abort its unit. The test expects a script's declared keys to be
-/// tracked, whereas we track the keys it actually reads, as Valkey does. The test is counted as failed.
-const SKIPPED: [&str; 2] =
-    ["--skiptest", "Tracking only occurs for scripts when a command calls a read-only command"];
+/// Tests that would abort their unit on our node. They are counted as failed.
+const SKIPPED: [&str; 2] = [
+    // Waits for a script's declared keys to be tracked. We track the keys that it reads, as Valkey does.
+    "Tracking only occurs for scripts when a command calls a read-only command",
+    // Fails on our replication stream before it selects its database again, so a later test waits forever.
+    "SWAPDB wants to wake blocked client, but the key already expired",
+];
 
 /// Timeout per unit, in seconds.
 const UNIT_S_MAX: &str = "900";
@@ -126,7 +129,7 @@ fn run(
     tcl.args([UNIT_S_MAX, "tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", &port_text]);
     tcl.args(["--single", unit, "--timeout", TEST_S_MAX])
         .args(OPTIONS)
-        .args(skipped)
+        .args(skipped.iter().flat_map(|test| ["--skiptest", test]))
         .env("TERM", "dumb")
         .current_dir(suite);
     tcl.stderr(file.try_clone().map_err(path_error(&log))?)
