@@ -59,9 +59,17 @@ fn is_live(document: &SheetDocument) -> bool {
     !document.workbook().sheets()[1].pivot_cells().is_empty()
 }
 
-fn exportable_settings() -> [Value; 4] {
+fn exportable_settings() -> [Value; 6] {
     let sum = json!({"column": "Sold", "number_format": "0.000"});
     let share = json!({"column": "Sold", "show_as": "percent_of_total"});
+    let with_grand_totals = |row: bool, column: bool| {
+        json!({
+            "rows": [{"column": "Shop"}],
+            "columns": [{"column": "Item"}],
+            "values": [sum],
+            "totals": {"subtotals": true, "row": row, "column": column},
+        })
+    };
     [
         json!({"rows": [{"column": "Shop", "sort_by_value": 0, "descending": true}], "values": [sum, share]}),
         json!({"rows": [{"column": "Shop"}, {"column": "Item", "descending": true}], "values": [sum]}),
@@ -76,6 +84,8 @@ fn exportable_settings() -> [Value; 4] {
             "values": [sum],
             "totals": {"subtotals": false, "row": false, "column": false},
         }),
+        with_grand_totals(true, false),
+        with_grand_totals(false, true),
     ]
 }
 

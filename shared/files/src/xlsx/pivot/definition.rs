@@ -147,9 +147,9 @@ impl<'a> Reader<'a> {
         let table = PivotTable {
             totals: PivotTotals {
                 subtotals: outer.is_empty() || outer.iter().any(|field| !field.is_false("defaultSubtotal")),
-                // The totals of the columns form the last row.
-                row: !self.definition.is_false("colGrandTotals"),
-                column: !self.definition.is_false("rowGrandTotals"),
+                // These attributes are named after where the total is, not after what it adds up.
+                row: !self.definition.is_false("rowGrandTotals"),
+                column: !self.definition.is_false("colGrandTotals"),
             },
             rows: rows.iter().map(|index| self.grouping(*index)).collect::<Option<_>>()?,
             columns: columns.iter().map(|index| self.grouping(*index)).collect::<Option<_>>()?,

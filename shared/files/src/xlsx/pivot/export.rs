@@ -285,8 +285,8 @@ impl Definition {
              dataCaption=\"Values\" updatedVersion=\"3\" minRefreshableVersion=\"3\" createdVersion=\"3\" \
              rowGrandTotals=\"{}\" colGrandTotals=\"{}\" indent=\"0\" compact=\"0\" compactData=\"0\">\
              <location ref=\"{}\" firstHeaderRow=\"{}\" firstDataRow=\"{}\" firstDataCol=\"{}\"/>",
-            u8::from(totals.column),
             u8::from(totals.row),
+            u8::from(totals.column),
             self.range.name(),
             u8::from(!columns.is_empty() || !has_values_field),
             self.labels[0],
