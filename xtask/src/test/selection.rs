@@ -2,7 +2,7 @@
 //!
 //! In `.config/nextest.toml`, the profile `system` has the tests of both tiers, and the profile `default` has
 //! a filter for the default tier. The system tier is the complement of that filter, so every test is in
-//! exactly one tier.
+//! exactly one tier. The profile `deep` only allows more time.
 
 /// The configuration of nextest.
 const CONFIG: &str = include_str!("../../../.config/nextest.toml");
@@ -23,7 +23,11 @@ pub(super) enum Scope {
 impl Scope {
     /// The nextest profile.
     pub(super) fn profile(self) -> &'static str {
-        if self == Scope::Default { "default" } else { "system" }
+        match self {
+            Scope::Default => "default",
+            Scope::System | Scope::Both => "system",
+            Scope::All => "deep",
+        }
     }
 }
 
