@@ -15,10 +15,20 @@ pub(super) fn send_request(
 ) -> Value {
     publisher.call(&["PUBLISH", "docs:control", &request.to_string()]);
     loop {
+        let reply = next_reply(listener);
+        if reply["id"] == request["id"] {
+            return reply;
+        }
+    }
+}
+
+/// Returns the next reply. It skips requests, which share the channel and can arrive after their replies.
+fn next_reply(listener: &mut BlockingConnection) -> Value {
+    loop {
         let received = listener.read().into_elements().unwrap();
-        let answer: Value = serde_json::from_str(received[2].as_str().unwrap()).unwrap();
-        if answer["id"] == request["id"] && answer["op"].is_null() {
-            return answer;
+        let message: Value = serde_json::from_str(received[2].as_str().unwrap()).unwrap();
+        if message["op"].is_null() {
+            return message;
         }
     }
 }
@@ -83,17 +93,8 @@ fn only_one_service_instance_replies_to_a_request() {
     listener.call(&["SUBSCRIBE", "docs:control"]);
     for number in 0..20 {
         let id = format!("request-{number}");
-        send_request(&mut publisher, &mut listener, &json!({ "id": id, "op": "list" }));
-    }
-    // If both services had replied, a duplicate reply would arrive before "end".
-    publisher.call(&["PUBLISH", "docs:control", "end"]);
-    loop {
-        let received = listener.read().into_elements().unwrap();
-        let message = received[2].as_str().unwrap();
-        if message == "end" {
-            break;
-        }
-        assert!(message.contains("\"op\""), "unexpected second response: {message}");
+        publisher.call(&["PUBLISH", "docs:control", &json!({ "id": id, "op": "list" }).to_string()]);
+        assert_eq!(next_reply(&mut listener)["id"], id, "an earlier request got a second reply");
     }
 }
 
