@@ -3,7 +3,8 @@
 //! 1. The replicas show the same workbook and the same conflicts.
 //! 2. No value is lost, unless a user saw it and removed it, or a conflict offers it. A serial order is no
 //!    excuse, because in a serial order the second user would have seen what they overwrote.
-//! 3. The workbook equals the result of a serial order, or a conflict is stored.
+//! 3. The workbook equals the result of a serial order, or a conflict is stored. Because of rule 2, an entry
+//!    may remain in a cell that the serial order leaves empty.
 //! 4. A conflict is only stored if the actions touched the same data, and it concerns that data. A conflict
 //!    between whole actions, about a range that a move has changed, or about a formula that the editor wrote
 //!    by itself, may be a false alarm. Their share is limited.
@@ -76,7 +77,7 @@ pub(crate) fn judge(round: &Round, mut replicas: [Replica; 2]) -> Verdict {
     let old_conflicts = [&round.start.stage, &round.stage].map(|stage| stage.conflicts.as_slice()).concat();
     conflicts.retain(|conflict| old_conflicts.iter().all(|old| old["id"] != conflict["id"]));
     let has_conflict = !conflicts.is_empty();
-    let mismatches = compare_with_serial_orders(round, &merged.ignoring(&pasted_errors));
+    let mismatches = compare_with_serial_orders(round, &merged.ignoring(&pasted_errors), has_conflict);
     let is_serial = mismatches.is_none();
 
     let is_about_actions = |conflict: &Value| conflict["actions"] != json!([]);
@@ -175,14 +176,14 @@ fn concerns_target(round: &Round, merged: &Workbook, conflict: &Value) -> bool {
 }
 
 /// Returns `None` if a serial order produces the merged workbook, and otherwise how each order differs.
-fn compare_with_serial_orders(round: &Round, merged: &View) -> Option<Vec<String>> {
+fn compare_with_serial_orders(round: &Round, merged: &View, has_conflict: bool) -> Option<Vec<String>> {
     // An action that moves nothing usually behaves as if it came first, so trying that first saves time.
     let mut users = User::BOTH;
     users.sort_by_key(|user| !matches!(round.plans[*user as usize].action.motion, Motion::None));
 
     let mut lines = Vec::new();
     for first in users {
-        let mismatches = compare_with_order(round, first, merged)?;
+        let mismatches = compare_with_order(round, first, merged, has_conflict)?;
         let closest = mismatches.into_iter().min_by_key(|mismatch| mismatch.differences.len());
         lines.extend(describe(round, first, closest));
     }
@@ -191,7 +192,12 @@ fn compare_with_serial_orders(round: &Round, merged: &View) -> Option<Vec<String
 
 /// Runs one serial order with each reading of the second action. Returns `None` if a result equals the merged
 /// workbook.
-fn compare_with_order(round: &Round, first: User, merged: &View) -> Option<Vec<Mismatch>> {
+fn compare_with_order(
+    round: &Round,
+    first: User,
+    merged: &View,
+    has_conflict: bool,
+) -> Option<Vec<Mismatch>> {
     let second = &round.plans[first.other() as usize].action;
     let (before, replica) = run_first(round, first);
     let after = replica.workbook().clone();
@@ -220,7 +226,11 @@ fn compare_with_order(round: &Round, first: User, merged: &View) -> Option<Vec<M
         }
 
         let result = if commands.is_empty() { &after } else { replica.workbook() };
-        let differences = merged.differences(&View::new(result, &round.stage.workbook));
+        let mut expected = View::new(result, &round.stage.workbook);
+        if !has_conflict {
+            expected.fill_empty_cells_from(merged, &erased_entries(&before, &after, result));
+        }
+        let differences = merged.differences(&expected);
         if differences.is_empty() {
             return None;
         }
@@ -235,6 +245,12 @@ fn compare_with_order(round: &Round, first: User, merged: &View) -> Option<Vec<M
         is_deleted && merged.clone().without_broken_names().differences(&expected).is_empty()
     };
     (!sheet_deletions(round, first.other()).into_iter().any(is_match)).then_some(mismatches)
+}
+
+/// Returns the values that the first action of a serial order has entered, and the second has erased.
+fn erased_entries(before: &Workbook, between: &Workbook, after: &Workbook) -> BTreeSet<String> {
+    let [before, between, after] = [before, between, after].map(count_values);
+    between.into_keys().filter(|value| !before.contains_key(value) && !after.contains_key(value)).collect()
 }
 
 /// If a user's action undoes adding a sheet, returns the deletions that this may mean. A real undo would keep

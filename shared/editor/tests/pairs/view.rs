@@ -59,6 +59,13 @@ impl View {
         self
     }
 
+    /// Copies these values from another view, if their cells are empty in this one.
+    pub(crate) fn fill_empty_cells_from(&mut self, other: &View, values: &BTreeSet<String>) {
+        for (subject, facts) in other.facts.iter().filter(|(_, facts)| facts.is_subset(values)) {
+            self.facts.entry(subject.clone()).or_insert_with(|| facts.clone());
+        }
+    }
+
     pub(crate) fn without_broken_names(mut self) -> View {
         self.facts.retain(|subject, facts| {
             !subject.starts_with("name ") || !facts.iter().all(|fact| fact.contains("#REF!"))
