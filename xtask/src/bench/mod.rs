@@ -92,9 +92,9 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
         _ => return Err(format!("unknown option: {} (available: --short)", options.join(" "))),
     };
     let selected = PARTS.iter().filter(|(name, ..)| parts.is_empty() || parts.contains(name));
-    setup::install_system_packages(setup::Purpose::SystemTests)?;
-    // Selecting targets instead of packages, always with an example, gives every run the same features, so
-    // no dependency is compiled twice.
+    setup::install_test_packages(setup::Purpose::SystemTests)?;
+    // Selecting targets instead of packages, always with an example, gives every run nearly the same
+    // features, so few dependencies are compiled twice.
     let targets = selected.clone().flat_map(|(_, targets, _)| targets.split_whitespace());
     cargo_command("build --release --bin rustidocs-node --example floor").args(targets).run()?;
     let mut sections = Vec::new();
