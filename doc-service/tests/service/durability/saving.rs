@@ -64,15 +64,33 @@ async fn large_state_is_rewritten_only_when_necessary() {
         ana.receive().await.unwrap();
     }
     assert_eq!(logged_after(&mut ana, "y").await, 1);
-    let (text, modified) = (ana.text(), wire.call(&["HGET", "doc:{notes}:meta", "modified"]));
+    let text = ana.text();
     drop(ana);
     wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
     assert_eq!(stored_text(&mut wire, "notes"), text);
-    assert_eq!(
-        wire.call(&["HGET", "doc:{notes}:meta", "modified"]),
-        modified,
-        "closing should not count as an edit"
+}
+
+/// There is only one edit, because an edit that arrives during a save is recorded again by the next save.
+#[tokio::test]
+async fn closing_does_not_count_as_an_edit() {
+    let stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(1, 0),
+        &["--save-every", "20ms", "--idle-after", "100ms"],
     );
+    let mut ana = Ws::join(&stage.address(), "notes").await;
+    ana.type_text("x").await;
+    ana.wait_for_echo().await;
+
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
+    let entries = wire.call(&["XRANGE", "doc:{notes}:log", "-", "+"]).into_elements().unwrap();
+    let edit_id = &entries.last().unwrap().elements().unwrap()[0];
+    let mut field = |name| wire.call(&["HGET", "doc:{notes}:meta", name]);
+    wait::until("a save has read the edit from the log", || field("announced") == *edit_id);
+    let modified = field("modified");
+
+    drop(ana);
+    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
+    assert_eq!(field("modified"), modified);
 }
 
 #[tokio::test]
