@@ -83,6 +83,7 @@ pub fn repair(
         }
         if number + 1 < text.lines() {
             repair.add_blank_line_before_list(&line, &Line::from_document(text, number + 1));
+            repair.return_rows_to_table(&line, number + 1);
         }
         let is_row_above = |distance| {
             number.checked_sub(distance).is_some_and(|it| is_row(&Line::from_document(text, it).text))
@@ -264,17 +265,57 @@ impl Repair<'_> {
         }
     }
 
-    /// Adds a blank line between the local user's text and the list below it, if a block inserted by another
-    /// user has turned that text into a paragraph. In Markdown, only an item numbered 1 can interrupt a
-    /// paragraph.
+    /// Adds a blank line between a line and the list below it, if another user has turned that line into a
+    /// paragraph. In Markdown, only an item numbered 1 can interrupt a paragraph.
     fn add_blank_line_before_list(&mut self, line: &Line, below: &Line) {
-        if !["", "1"].contains(&Prefix::parse(&below.text).digits())
-            && !line.text.trim().is_empty()
-            && line_marker(&line.text, 0..line.text.len()).is_empty()
-            && self.collides(line.start, false)
-            && self.is_local_insert(line.start)
+        if ["", "1"].contains(&Prefix::parse(&below.text).digits())
+            || line.text.trim().is_empty()
+            || !line_marker(&line.text, 0..line.text.len()).is_empty()
         {
+            return;
+        }
+        let follows_new_block = self.collides(line.start, false) && self.is_local_insert(line.start);
+        if follows_new_block || (self.has_left_list(line) && self.is_local_insert(line.end)) {
             self.splices.push((line.end..line.end, "\n".into()));
+        }
+    }
+
+    /// Returns true if another user has removed a line's list marker, and no item above absorbs the line.
+    fn has_left_list(&self, line: &Line) -> bool {
+        let text = self.document.visible();
+        let removes_marker = |change: &Change| {
+            change.inserted == (line.start..line.start) && Prefix::parse(&change.deleted).is_item()
+        };
+        let follows_item = || {
+            let above = text.line_and_column(line.start).0.checked_sub(1);
+            above.is_some_and(|number| Prefix::parse(&Line::from_document(text, number).text).is_item())
+        };
+        !matches!(self.cause, ChangeCause::Undo { .. })
+            && self.changes.iter().any(removes_marker)
+            && !follows_item()
+    }
+
+    /// Moves the local user's new last rows back to their table, if another user has inserted a block between
+    /// them. That block ends with `line`, and `below` is the number of the next line.
+    fn return_rows_to_table(&mut self, line: &Line, below: usize) {
+        let text = self.document.visible();
+        if !is_row(&Line::from_document(text, below).text)
+            || is_row(&line.text)
+            || !self.collides(line.end, false)
+        {
+            return;
+        }
+        let Some(table_end) = self.document.concurrent_insert_at(line.end) else { return };
+        let last_row = Line::from_document(text, text.line_and_column(table_end).0);
+        let own_rows = (below..text.lines())
+            .take(CHANGES_MAX)
+            .map(|number| Line::from_document(text, number))
+            .take_while(|row| is_row(&row.text) && self.is_local_insert(row.start - 1));
+        if is_row(&last_row.text)
+            && last_row.end == table_end
+            && let Some(last_own) = own_rows.last()
+        {
+            self.move_markup(&(line.end..last_own.end), table_end);
         }
     }
 
@@ -353,17 +394,16 @@ impl Repair<'_> {
 
     /// Repairs formats that are duplicated, overlap, or were split by a line break.
     fn fix_inline_formats(&mut self, pairs: &[Pair]) {
+        // Inner pairs go first, so that delimiters that move to the same position stay nested.
+        for pair in pairs.iter().rev().filter(|pair| pair.mark != FENCE) {
+            self.fix_split_format(pair, pairs);
+        }
         for (index, first) in pairs.iter().enumerate() {
-            let is_split =
-                |start: &usize| self.document.visible().slice(*start..first.closer.start).contains('\n');
-            if first.mark != FENCE
-                && is_split(&first.opener.end)
-                && let Some(start) = self.document.concurrent_insert_at(first.closer.start).filter(is_split)
-            {
-                self.move_delimiter(&first.closer, start);
-            }
             for second in pairs[index + 1..].iter().take_while(|it| it.opener.start < first.closer.start) {
-                self.fix_overlap(first, second);
+                // A removed duplicate cannot overlap another format, but it may have further duplicates.
+                if first.mark == second.mark || !self.is_removed(first) {
+                    self.fix_overlap(first, second);
+                }
             }
         }
         let text = self.document.visible();
@@ -382,6 +422,25 @@ impl Repair<'_> {
             {
                 self.delete(at..at + mark.len());
             }
+        }
+    }
+
+    /// Moves a closing delimiter back to its line, if another user has inserted a line break before it.
+    fn fix_split_format(&mut self, pair: &Pair, pairs: &[Pair]) {
+        let is_split =
+            |start: &usize| self.document.visible().slice(*start..pair.closer.start).contains('\n');
+        if !is_split(&pair.opener.end) {
+            return;
+        }
+        // If a user has nested several formats, only the innermost delimiter touches the other user's text.
+        let mut seam = pair.closer.start;
+        while let Some(inner) = pairs.iter().find(|it| it.closer.end == seam)
+            && self.document.author(seam - 1) == self.document.author(seam)
+        {
+            seam = inner.closer.start;
+        }
+        if let Some(start) = self.document.concurrent_insert_at(seam).filter(is_split) {
+            self.move_markup(&pair.closer, start);
         }
     }
 
@@ -420,19 +479,19 @@ impl Repair<'_> {
             && self.document.author(first.opener.end) == self.document.author(second.opener.start);
         // Inline code cannot contain formatting, and a link's author may still be typing its URL.
         if closers.is_some() && first.mark != "`" && second.mark != LINK {
-            self.move_delimiter(&second.closer, first.closer.start);
+            self.move_markup(&second.closer, first.closer.start);
         } else if is_wrapped_link || line_marker(&between, 0..between.len()).len() == between.len() {
-            self.move_delimiter(&second.opener, first.opener.start);
+            self.move_markup(&second.opener, first.opener.start);
         } else if closers.is_some_and(|at| self.collides(at, false)) {
             self.remove(if second.mark == LINK { first } else { second });
         } else if [first.mark, second.mark].contains(&FENCE) {
             // A fence is on its own line and cannot move.
         } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
             // Code and links cannot be split, so they take precedence over the other format.
-            self.move_delimiter(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
+            self.move_markup(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
         } else if first.mark == "`" || !second.mark.starts_with(['*', '~']) {
             let after = first.closer.end + usize::from(self.has_markup_at(first.closer.end, " "));
-            (after < second.closer.start).then(|| self.move_delimiter(&second.opener, after));
+            (after < second.closer.start).then(|| self.move_markup(&second.opener, after));
         } else if self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
             && self.is_local_insert(second.opener.start)
         {
@@ -450,12 +509,15 @@ impl Repair<'_> {
         }
     }
 
-    /// Moves a delimiter if the local user inserted it. Otherwise, the move is left to the client that
-    /// inserted it.
-    fn move_delimiter(&mut self, delimiter: &Range<usize>, to: usize) {
-        if self.is_local_insert(delimiter.start) {
-            self.splices.push((to..to, self.document.visible().slice(delimiter.clone())));
-            self.delete(delimiter.clone());
+    fn is_removed(&self, pair: &Pair) -> bool {
+        [&pair.opener, &pair.closer].into_iter().all(|it| self.splices.iter().any(|(range, _)| range == it))
+    }
+
+    /// Moves markup if the local user inserted it. Otherwise, the move is left to the client that inserted it.
+    fn move_markup(&mut self, markup: &Range<usize>, to: usize) {
+        if self.is_local_insert(markup.start) {
+            self.splices.push((to..to, self.document.visible().slice(markup.clone())));
+            self.delete(markup.clone());
         }
     }
 

@@ -418,6 +418,22 @@ fn only_conflicting_markup_is_repaired() {
             vec![vec![at(4, "table", "")], vec![at(4, "", "c")]],
             "1. a\n\n|  |  |  |\n| --- | --- | --- |\n|  |  |  |\n\nc\n\n2. b",
         ),
+        ("1. a", vec![vec![at(4, "enter", "b")], vec![at(4, "numbers", "")]], "a\n\n2. b"),
+        (
+            "- a",
+            vec![vec![at(3, "enter", "b")], [over(2, 3, "strike", ""), over(4, 5, "code", "")].concat()],
+            "- ~~`a`~~\n- b",
+        ),
+        (
+            "a",
+            vec![over(0, 1, "italic", ""), [over(0, 1, "italic", ""), over(1, 2, "link", "")].concat()],
+            "*[a](https://)*",
+        ),
+        (
+            "|a|\n|-|\n|b|",
+            vec![vec![at(1, "pageBreak", "c")], vec![at(10, "enter", "d")]],
+            "|a|\n|-|\n|b|\n| d |\n\n<div style=\"page-break-after: always\"></div>\n\nc",
+        ),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
         ("## Intro", vec![vec![at(3, "", "1. ")], vec![]], "## 1. Intro"),

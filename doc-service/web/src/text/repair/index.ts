@@ -172,7 +172,10 @@ class Repair {
       this.blockMarkers(line)
       this.checkbox(line)
       if (line.number > 1 && this.undone !== null) this.firstNumber(line)
-      if (line.number < this.doc.lines) this.swallowedItem(line)
+      if (line.number < this.doc.lines) {
+        this.swallowedItem(line)
+        this.strandedRows(line)
+      }
       if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.alignments(line)
     }
     this.formats(lines.flatMap(line => this.pairs(line)))
@@ -222,14 +225,40 @@ class Repair {
       this.splices.push({ from, to: from + digits.length, insert: '1' })
   }
 
-  /**
-   * Adds a blank line after the local user's text if a block inserted by another user has turned that text
-   * into a paragraph above a numbered item.
-   */
-  private swallowedItem({ from, to, text, number }: Line): void {
+  /** Adds a blank line after a line that another user has turned into a paragraph above a numbered item. */
+  private swallowedItem(line: Line): void {
+    const { from, to, text, number } = line
     const digits = prefixOf(this.doc.line(number + 1).text).marker.slice(0, -2)
     if (['', '1'].includes(digits) || text.trim() === '' || markerAt(text.trimStart(), 0) !== '') return
-    if (this.collides(from, false) && this.history.isOwn(from)) this.splices.push({ from: to, to, insert: '\n' })
+    const followsNewBlock = this.collides(from, false) && this.history.isOwn(from)
+    if (followsNewBlock || (this.hasLeftList(line) && this.history.isOwn(to))) this.splices.push({ from: to, to, insert: '\n' })
+  }
+
+  /** True if another user has removed a line's list marker, and no item above absorbs the line. */
+  private hasLeftList(line: Line): boolean {
+    const removesMarker = ({ from, to, deleted }: Change): boolean =>
+      from === line.from && to === from && prefixOf(deleted).marker !== ''
+    const followsItem = line.number > 1 && prefixOf(this.doc.line(line.number - 1).text).marker !== ''
+    return this.undone === null && this.changes.some(removesMarker) && !followsItem
+  }
+
+  /**
+   * Moves the local user's new last rows back to their table, if another user has inserted a block between them.
+   * That block ends with `line`.
+   */
+  private strandedRows(line: Line): void {
+    if (!isRow(this.doc.line(line.number + 1).text) || isRow(line.text) || !this.collides(line.to, false)) return
+    const tableEnd = this.history.collision(line.to)!
+    const lastRow = this.doc.lineAt(tableEnd)
+    if (!isRow(lastRow.text) || lastRow.to !== tableEnd) return
+
+    let end = line.to
+    for (let count = 0; count < CHANGES_MAX && end < this.doc.length; count++) {
+      const row = this.doc.lineAt(end + 1)
+      if (!isRow(row.text) || !this.history.isOwn(end)) break
+      end = row.to
+    }
+    this.relocate({ from: line.to, to: end }, tableEnd)
   }
 
   /** Repairs `- [xx]`. */
@@ -286,12 +315,13 @@ class Repair {
 
   /** Repairs formatted spans that are duplicated, overlap, or were split by a line break. */
   private formats(pairs: Pair[]): void {
+    // Inner pairs go first, so that delimiters that move to the same position stay nested.
+    for (const pair of pairs.filter(({ mark }) => mark !== FENCE).reverse()) this.splitFormat(pair, pairs)
     pairs.forEach((first, index) => {
-      const end = first.closer.from
-      const isSplit = (start = end): boolean => this.doc.lineAt(start).to < end
-      const start = first.mark !== FENCE && isSplit(first.opener.to) ? this.history.collision(end) : undefined
-      if (isSplit(start)) this.relocate(first.closer, start!)
-      for (const second of pairs.slice(index + 1).filter(({ opener }) => opener.from < end)) this.overlap(first, second)
+      for (const second of pairs.slice(index + 1).filter(({ opener }) => opener.from < first.closer.from)) {
+        // A removed duplicate cannot overlap another format, but it may have further duplicates.
+        if (first.mark === second.mark || !this.isRemoved(first)) this.overlap(first, second)
+      }
     })
     // Extending or shortening a formatted span inserts a single delimiter.
     for (const at of this.edges) {
@@ -300,6 +330,21 @@ class Repair {
       if (mark === undefined || this.doc.lineAt(at).text.split(mark).length % 2 === 1) continue
       if (!pairs.some(isPaired) && this.collides(at, mark.length > 1)) this.delete(at, at + mark.length)
     }
+  }
+
+  /** Moves a closing delimiter back to its line, if another user has inserted a line break before it. */
+  private splitFormat({ opener, closer }: Pair, pairs: Pair[]): void {
+    const isSplit = (start: number): boolean => this.doc.lineAt(start).to < closer.from
+    if (!isSplit(opener.to)) return
+    // If a user has nested several formats, only the innermost delimiter touches the other user's text.
+    let seam = closer.from
+    while (this.history.author(seam - 1) === this.history.author(seam)) {
+      const inner = pairs.find(pair => pair.closer.to === seam)
+      if (inner === undefined) break
+      seam = inner.closer.from
+    }
+    const start = this.history.collision(seam)
+    if (start !== undefined && isSplit(start)) this.relocate(closer, start)
   }
 
   /** Nests two overlapping delimiter pairs correctly, or removes one pair if they are incompatible. */
@@ -356,10 +401,11 @@ class Repair {
     if (mark !== LINK || this.has(closer.from, NEW_LINK_END)) this.splices.push(opener, closer)
   }
 
-  /**
-   * Moves a delimiter if the local user inserted it. Otherwise, the client that inserted it is responsible
-   * for moving it.
-   */
+  private isRemoved({ opener, closer }: Pair): boolean {
+    return [opener, closer].every(part => this.splices.some(({ from, to }) => from === part.from && to === part.to))
+  }
+
+  /** Moves markup if the local user inserted it. Otherwise, the client that inserted it is responsible for moving it. */
   private relocate({ from, to }: Part, at: number): void {
     if (this.history.isOwn(from)) this.splices.push({ from: at, to: at, insert: this.doc.sliceString(from, to) }, { from, to })
   }
