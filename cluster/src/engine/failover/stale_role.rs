@@ -8,7 +8,7 @@ use shared::node_id::NodeId;
 
 use crate::engine::Engine;
 use crate::engine::message::Heartbeat;
-use crate::topology::MonotonicTime;
+use crate::topology::{Member, MonotonicTime};
 
 impl Engine {
     /// Returns true if a shard's latest primary reports a role that predates its election. It then keeps its
@@ -22,10 +22,13 @@ impl Engine {
         heartbeat: &Heartbeat,
         now: MonotonicTime,
     ) -> bool {
+        // The terms of peers are not persisted. So after a restart, an earlier primary can appear to be the
+        // latest one, although the shard's own term shows that it has been replaced.
+        let may_be_latest = |latest: &Member| latest.id == sender || self.is_superseded(latest);
         let is_stale = self.topology.member(sender).is_some_and(|member| {
             heartbeat.config_epoch < member.config_epoch
                 && member.is_voter()
-                && self.topology.primary_of(member.shard).is_some_and(|latest| latest.id == sender)
+                && self.topology.primary_of(member.shard).is_some_and(may_be_latest)
                 && (heartbeat.primary.is_some()
                     || heartbeat.shard != member.shard
                     || heartbeat.term < self.newest_term(member.shard))

@@ -191,7 +191,9 @@ impl Network {
 
     /// Starts a process on a copy of a node's disk.
     pub(crate) fn start_clone(&mut self, node: usize, to: usize) {
-        let (topology, log) = (self.saved[node].clone(), self.logs[node].clone());
+        let (mut topology, log) = (self.saved[node].clone(), self.logs[node].clone());
+        // `nodes.conf` does not contain the terms of peers.
+        topology.peers_mut().for_each(|peer| peer.term = Epoch::default());
         let run = RunId(self.rng.next_u64());
         let min_in_sync_copies = self.engines[node].settings().min_in_sync_copies;
         self.engines[to] = engine(topology, log, run, MonotonicTime::from_ms(self.now));

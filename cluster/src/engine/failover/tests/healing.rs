@@ -92,6 +92,36 @@ fn primary_restored_as_a_replica_is_replaced() {
 }
 
 #[test]
+fn restarted_replica_does_not_follow_a_restored_primary_back_to_its_predecessor() {
+    for seed in 0..4 {
+        let mut shards = Shards::new(2, seed);
+        let predecessor = 6;
+        hand_over(&mut shards, predecessor);
+        let backups = shards.network.saved.clone();
+        shards.network.silent[predecessor] = true;
+        assert!(shards.run_until(10_000, |shards| shards.in_sync_count(0) == 2), "{}", shards.dump_state());
+        let (primary, replica) = if shards.primary(shards.shard(0)) == Some(0) { (0, 3) } else { (3, 0) };
+        shards.write_until_saved(primary, 5);
+
+        // No node can tell the predecessor that it has been replaced.
+        shards.network.silent.fill(true);
+        shards.crash(predecessor);
+        shards.restore(primary, backups[primary].clone(), 5);
+        shards.run(TIMEOUT_MS);
+        // The replica hears from the predecessor first.
+        shards.network.silent[primary] = true;
+        shards.crash(replica);
+        shards.run(TIMEOUT_MS);
+        shards.network.silent[primary] = false;
+        shards.run(TIMEOUT_MS);
+
+        shards.network.silent.fill(false);
+        wait_for_primary(&mut shards, replica);
+        assert_eq!(shards.log(primary).len(), 5, "seed {seed}");
+    }
+}
+
+#[test]
 fn primary_restored_to_an_earlier_term_is_not_reelected() {
     let mut shards = Shards::new(1, 1);
     let backup = shards.network.saved[0].clone();
