@@ -147,6 +147,8 @@ def measure(data, node, node_port):
     retry(lambda: redis.call("DEL", "ready"))
     # Log rewrites would otherwise overlap with the measurements.
     redis.call("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)
+    # The default depends on the machine's memory, and would keep all documents in it on a large machine.
+    redis.call("CONFIG", "SET", "cold-values-threshold", "64mb")
     for _ in range(3):
         with running(*serve) as service:
             retry(lambda: request(admin, "GET", "/documents"))

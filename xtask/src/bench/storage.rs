@@ -8,7 +8,9 @@ use crate::repository::{profile_dir, root};
 
 const HOW: &str = "imported documents of 10 KB belong to 100 members. CPU time covers the service, its node and \
                    the backup command, and is the median of five rounds. The service is restarted in each \
-                   round. Lists and searches return up to 1,000 documents. The goals are for 200,000 documents.";
+                   round. Lists and searches return up to 1,000 documents. The node has a \
+                   `cold-values-threshold` of 64 MiB; by default, it uses up to a quarter of the available \
+                   memory. The goals are for 200,000 documents.";
 
 /// Runs this benchmark and returns its table. `RUSTIDOCS_BENCH_DOCUMENTS` sets the number of documents.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
