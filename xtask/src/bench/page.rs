@@ -28,8 +28,9 @@ const TARGETS: &str = "Our own targets";
 const CHART: &str = "![Time, CPU and memory relative to Hocuspocus](../pictures/speed.svg)";
 
 const SLOWER_ELSEWHERE: &str = "\
-Separate measurements show that RustiDocs is also slower at
-[opening large workbooks with simple formulas](../decisions/calculation-engine.md#why),
+The tables use LibreOffice 7.4. Version 25.2
+[opens large workbooks with simple formulas faster](../decisions/calculation-engine.md#why) than
+RustiDocs. Separate measurements show that RustiDocs is also slower at
 [compute-heavy Lua scripts](../decisions/lua.md#cost),
 [resharding key by key with replicas](../decisions/slot-migration.md#why), and
 [renaming a large collection on a node with replicas](../decisions/logged-effects.md#cost).

@@ -18,11 +18,19 @@ const FORMULAS_HOW: &str = "An xlsx file has 10,000 rows with 3 constants and 9 
                             imports and calculates it, and stores the document and its CSV snapshot. A \
                             browser client then opens it. CPU time includes the node and all helper processes.";
 
-const WORKBOOKS_HOW: &str = "Each model is an xlsx file with 50,000 orders and 5,000 customers. Opening is \
-                             the CPU time of all processes to import, store, calculate and show it. Headless \
-                             LibreOffice loads and calculates it, and writes CSV. An edit lasts until its \
-                             results can be read, without the snapshot that follows. The first edit also \
-                             makes the service load the copy of the document that validates edits.";
+const WORKBOOKS_HOW: &str = "\
+Each model is an xlsx file with 50,000 orders and 5,000 customers. Opening is the CPU time of all processes \
+to import, store, calculate and show it. Headless LibreOffice loads and calculates it, and writes CSV. An \
+edit lasts until its results can be read, without the snapshot that follows. The first edit also makes the \
+service load the copy of the document that validates edits.
+
+- **lookups:** a `VLOOKUP` for each order.
+- **report:** the same, with a `MONTH` for each order and 240 `SUMIFS` formulas.
+- **countif:** a `COUNTIF` over all orders for each order.
+- **sumifs:** a `SUMIFS` over all orders for each customer.
+- **double:** `=D2*2` for each order.
+- **running:** a running total for each order.
+- **arrays:** one `SORT`, `UNIQUE` and `FILTER` each. Debian 12's LibreOffice 7.4 lacks these functions.";
 
 /// The memory that the `double` model needed with the previous calculation engine, in MB.
 const PREVIOUS_MEMORY_MB: f64 = 761.0;
