@@ -513,7 +513,7 @@ impl Repair<'_> {
         [&pair.opener, &pair.closer].into_iter().all(|it| self.splices.iter().any(|(range, _)| range == it))
     }
 
-    /// Moves markup if the local user inserted it. Otherwise, the move is left to the client that inserted it.
+    /// Moves markup if the local user inserted it. Otherwise, the move is left to its author.
     fn move_markup(&mut self, markup: &Range<usize>, to: usize) {
         if self.is_local_insert(markup.start) {
             self.splices.push((to..to, self.document.visible().slice(markup.clone())));
