@@ -191,7 +191,8 @@ impl Network {
 
     /// Starts a process on a copy of a node's disk.
     pub(crate) fn start_clone(&mut self, node: usize, to: usize) {
-        let (mut topology, log) = (self.saved[node].clone(), self.logs[node].clone());
+        let log = self.logs[node].clone();
+        let mut topology = self.saved[node].clone();
         // `nodes.conf` does not contain the terms of peers.
         topology.peers_mut().for_each(|peer| peer.term = Epoch::default());
         let run = RunId(self.rng.next_u64());
