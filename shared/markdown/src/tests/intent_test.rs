@@ -419,6 +419,7 @@ fn only_conflicting_markup_is_repaired() {
             "1. a\n\n|  |  |  |\n| --- | --- | --- |\n|  |  |  |\n\nc\n\n2. b",
         ),
         ("1. a", vec![vec![at(4, "enter", "b")], vec![at(4, "numbers", "")]], "a\n\n2. b"),
+        ("1. a\n2. b", vec![vec![at(9, "enter", "c")], vec![at(9, "numbers", "")]], "1. a\nb\n3. c"),
         (
             "- a",
             vec![vec![at(3, "enter", "b")], [over(2, 3, "strike", ""), over(4, 5, "code", "")].concat()],
@@ -433,6 +434,11 @@ fn only_conflicting_markup_is_repaired() {
             "|a|\n|-|\n|b|",
             vec![vec![at(1, "pageBreak", "c")], vec![at(10, "enter", "d")]],
             "|a|\n|-|\n|b|\n| d |\n\n<div style=\"page-break-after: always\"></div>\n\nc",
+        ),
+        (
+            "|a|\n|-|\n|b|",
+            vec![vec![at(1, "pageBreak", "c")], vec![at(10, "enter", "d"), at(15, "enter", "e")]],
+            "|a|\n|-|\n|b|\n| d |\n| e |\n\n<div style=\"page-break-after: always\"></div>\n\nc",
         ),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
