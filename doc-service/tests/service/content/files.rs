@@ -275,10 +275,12 @@ fn import_honors_text_options_and_rejects_unsupported_files() {
 
 #[test]
 fn import_timeout_kills_only_the_reader_process() {
-    let program =
-        Program { path: binary::workspace_binary(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
-    let read =
-        |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &ImportOptions::default(), 5);
-    assert!(read(10).is_ok());
-    assert_eq!(read(SHEET_CELLS_MAX), Err(FileError::Limit));
+    let read = |rows, seconds| {
+        let path = binary::workspace_binary(binary::SERVER);
+        let program = Program { path, memory_bytes: 1 << 30, seconds };
+        process::read_with(&program, "1\n".repeat(rows).as_bytes(), &ImportOptions::default(), 5)
+    };
+    // An optimized build on a fast machine would meet any other limit.
+    assert_eq!(read(SHEET_CELLS_MAX, 0).err(), Some(FileError::Limit));
+    assert!(read(10, 2).is_ok());
 }
