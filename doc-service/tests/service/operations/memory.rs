@@ -1,6 +1,6 @@
 //! Tests the document memory limit.
 
-use rustidocs_runtime::testing::Cluster;
+use rustidocs_runtime::testing::{Cluster, wait};
 use shared::protocol::Message;
 use shared::protocol::lib0::{write_byte_string, write_number};
 
@@ -54,10 +54,14 @@ async fn edits_that_would_exceed_the_memory_limit_are_rejected() {
     );
     stage.service.kill();
     stage.service.start();
-    let mut owner = Ws::join(&stage.address(), "notes?saved=1").await;
-    assert_eq!(owner.text().len() as u64, 2 * LETTERS);
-    owner.type_text("!").await;
-    owner.wait_for_echo().await;
+    // Until the first save, edits that are in both the log and the state count twice.
+    wait::until_async("the owner can edit", || async {
+        let mut owner = Ws::join(&stage.address(), "notes?saved=1").await;
+        assert_eq!(owner.text().len() as u64, 2 * LETTERS);
+        owner.type_text("!").await;
+        owner.try_wait_for_echo().await.inspect_err(|closed| assert_eq!(closed.code, 1013)).is_ok()
+    })
+    .await;
     let small = start_service_on(&stage.cluster, &["--memory", "16M"]);
     let refused = request(&small, "GET", "/documents/notes/content?as=text", None);
     assert!(refused.status == 503 && refused.body.contains("--memory"), "{}", refused.body);

@@ -128,11 +128,17 @@ impl Ws {
 
     /// Waits until this client's edits have been echoed (*seen*). Deletions have no clock and are ignored.
     pub(crate) async fn wait_for_echo(&mut self) {
-        while self.echoed.unwrap_or(0) < self.own_clock().1 {
-            if let Err(closed) = self.receive().await {
-                panic!("{closed:?} while waiting for the edit to be echoed");
-            }
+        if let Err(closed) = self.try_wait_for_echo().await {
+            panic!("{closed:?} while waiting for the edit to be echoed");
         }
+    }
+
+    /// Like [`Self::wait_for_echo`], but returns an error if the service closes the connection.
+    pub(crate) async fn try_wait_for_echo(&mut self) -> Result<(), SocketClosed> {
+        while self.echoed.unwrap_or(0) < self.own_clock().1 {
+            self.receive().await?;
+        }
+        Ok(())
     }
 
     /// Returns the clock up to which a Yjs client's edits were received.
