@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
+mod appearance;
 mod dialect_test;
 mod intent_test;
 mod specification_test;

@@ -4,6 +4,7 @@
 //! insert text are only made by the author of the marker or row. Positions in this module are character
 //! offsets.
 
+mod delimiters;
 mod duplicates;
 mod state;
 mod table_diff;
@@ -17,7 +18,6 @@ use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::text::{Delta, TextChange, VisibleText};
 pub use state::TableRepairState;
 
-use crate::dialect::URL_BYTES_MAX;
 use crate::formats::line_marker;
 use crate::lines::{Prefix, leading_run_len};
 use crate::tables::{is_delimiter_row, is_row};
@@ -31,13 +31,6 @@ const DELIMITERS_MAX: usize = 64;
 const LINE_CHARS_MAX: usize = 16_000;
 
 const FENCE: &str = "```\n";
-const LINK: &str = "[";
-const NEW_LINK_END: &str = "](https://)";
-
-/// The delimiter pairs that commands insert. A command inserts the opening delimiter and then the closing
-/// delimiter, with no other edits in between.
-const PAIRS: [(&str, &str); 6] =
-    [(FENCE, "\n```"), ("**", "**"), ("~~", "~~"), ("*", "*"), ("`", "`"), (LINK, "](")];
 
 /// The source of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,13 +174,6 @@ impl Line {
     }
 }
 
-/// The two delimiters of one formatting command.
-struct Pair {
-    mark: &'static str,
-    opener: Range<usize>,
-    closer: Range<usize>,
-}
-
 struct Repair<'a> {
     document: &'a TextDocument,
     changes: &'a [Change],
@@ -228,7 +214,8 @@ impl Repair<'_> {
             let is_meaningless = (outer.is_item() && inner.is_item())
                 || (previous.starts_with('#') && inner.digits().is_empty())
                 || !outer.task.is_empty();
-            if self.collides(at, is_meaningless) {
+            let is_duplicate = is_meaningless && self.meets_across_deletion(at - previous.len()..at);
+            if is_duplicate || self.collides(at, is_meaningless) {
                 self.delete(at..at + marker.len());
             }
             (at, previous) = (at + marker.len(), marker);
@@ -238,16 +225,31 @@ impl Repair<'_> {
         if !indented.is_empty() && self.collides(at, false) {
             return self.delete(at..line.start + indented.end);
         }
+        // One user's `*` before another user's indentation only looks like a bullet.
+        if self.has_markup_at(first, "* ") && self.collides(first + 1, false) {
+            at = first;
+        }
         for end in self.changes.iter().map(|it| it.inserted.end).filter(|end| at < *end && *end < line.end) {
-            let marker = line.marker_at(end);
+            let start = (end..line.end).find(|at| !self.has_markup_at(*at, " ")).unwrap_or(end);
+            let marker = line.marker_at(start);
             if !marker.is_empty()
                 && self.is_local_insert(end)
                 && self.document.concurrent_insert_at(end).is_some_and(|it| it <= at)
             {
-                self.delete(end..end + marker.len());
-                self.splices.extend((at == first).then(|| (at..at, marker.to_owned())));
+                self.delete(end..start + marker.len());
+                self.splices.extend((at == first).then(|| (at..at, " ".repeat(start - end) + marker)));
             }
         }
+    }
+
+    /// Returns true if a marker has just arrived, and only deleted text separates it from the local user's.
+    /// The two were not inserted at the same position, so they do not collide.
+    fn meets_across_deletion(&self, marker: Range<usize>) -> bool {
+        // Online, such a marker may come from an undo whose own repair is still on its way.
+        self.cause == ChangeCause::Reconnect
+            && self.changes.iter().any(|change| change.inserted == marker)
+            && self.is_local_insert(marker.end)
+            && self.document.follows_deleted(marker.end)
     }
 
     /// Corrects a list item's number if it was restored after another user indented the item. A nested list
@@ -358,161 +360,6 @@ impl Repair<'_> {
         }
     }
 
-    /// Finds the delimiter pairs that open on a line, if a delimiter or line break was inserted into that
-    /// line.
-    fn find_delimiter_pairs(&self, line: &Line) -> Vec<Pair> {
-        let is_relevant = |Change { inserted, .. }: &Change| {
-            let part = inserted.start.max(line.start.saturating_sub(1))..inserted.end.min(line.end + 1);
-            !part.is_empty() && self.document.visible().slice(part).contains(['*', '~', '`', '[', ']', '\n'])
-        };
-        let mut pairs: Vec<Pair> = Vec::new();
-        if !self.changes.iter().any(is_relevant) {
-            return pairs;
-        }
-        let starts =
-            (line.start..).zip(line.text.chars()).filter(|(_, character)| "*~`[".contains(*character));
-        for (at, _) in starts.take(DELIMITERS_MAX) {
-            if !pairs.iter().any(|pair| pair.opener.contains(&at) || pair.closer.contains(&at)) {
-                pairs.extend(PAIRS.iter().find_map(|(mark, closer)| {
-                    let end = self.has_intact_markup_at(at, mark).then_some(at + mark.len())?;
-                    let next = self
-                        .document
-                        .next_insert_by_same_client(end - 1)
-                        .filter(|it| *it > end && self.has_intact_markup_at(*it, closer))?;
-                    let rest = || self.document.visible().slice(next..next + URL_BYTES_MAX);
-                    let length = if *mark == LINK {
-                        rest().chars().position(|it| it == ')')? + 1
-                    } else {
-                        closer.len()
-                    };
-                    Some(Pair { mark, opener: at..end, closer: next..next + length })
-                }));
-            }
-        }
-        pairs
-    }
-
-    /// Repairs formats that are duplicated, overlap, or were split by a line break.
-    fn fix_inline_formats(&mut self, pairs: &[Pair]) {
-        // Inner pairs go first, so that delimiters that move to the same position stay nested.
-        for pair in pairs.iter().rev().filter(|pair| pair.mark != FENCE) {
-            self.fix_split_format(pair, pairs);
-        }
-        for (index, first) in pairs.iter().enumerate() {
-            for second in pairs[index + 1..].iter().take_while(|it| it.opener.start < first.closer.start) {
-                // A removed duplicate cannot overlap another format, but it may have further duplicates.
-                if first.mark == second.mark || !self.is_removed(first) {
-                    self.fix_overlap(first, second);
-                }
-            }
-        }
-        let text = self.document.visible();
-        // Extending or shortening a format inserts a single delimiter.
-        for at in self.changes.iter().flat_map(|change| [change.inserted.start, change.inserted.end]) {
-            let is_paired =
-                |pair: &Pair| [&pair.opener, &pair.closer].iter().any(|it| it.start <= at && at <= it.end);
-            let is_doubled = |mark: &&str| {
-                at >= mark.len()
-                    && self.has_markup_at(at - mark.len(), &mark.repeat(2))
-                    && !pairs.iter().any(is_paired)
-            };
-            if let Some(mark) = ["**", "~~", "*", "`"].into_iter().find(is_doubled)
-                && Line::from_document(text, text.line_and_column(at).0).text.matches(mark).count() % 2 == 1
-                && self.collides(at, mark.len() > 1)
-            {
-                self.delete(at..at + mark.len());
-            }
-        }
-    }
-
-    /// Moves a closing delimiter back to its line, if another user has inserted a line break before it.
-    fn fix_split_format(&mut self, pair: &Pair, pairs: &[Pair]) {
-        let is_split =
-            |start: &usize| self.document.visible().slice(*start..pair.closer.start).contains('\n');
-        if !is_split(&pair.opener.end) {
-            return;
-        }
-        // If a user has nested several formats, only the innermost delimiter touches the other user's text.
-        let mut seam = pair.closer.start;
-        while let Some(inner) = pairs.iter().find(|it| it.closer.end == seam)
-            && self.document.author(seam - 1) == self.document.author(seam)
-        {
-            seam = inner.closer.start;
-        }
-        if let Some(start) = self.document.concurrent_insert_at(seam).filter(is_split) {
-            self.move_markup(&pair.closer, start);
-        }
-    }
-
-    /// Fixes the nesting of two overlapping delimiter pairs, or removes one pair if they are incompatible.
-    fn fix_overlap(&mut self, first: &Pair, second: &Pair) {
-        let meet = |left: &Range<usize>, right: &Range<usize>| Some(left.end).filter(|at| *at == right.start);
-        let (openers, closers) = (meet(&first.opener, &second.opener), meet(&first.closer, &second.closer));
-        let seam = openers.or(closers).or(meet(&second.closer, &first.closer));
-        if first.mark == second.mark && seam.is_some_and(|at| self.collides(at, true)) {
-            return self.remove(if openers.is_some() && first.closer.end < second.closer.start {
-                first
-            } else {
-                second
-            });
-        }
-        // The other format's delimiters would be displayed literally inside the extended code span.
-        for (code, inner) in [(first, second), (second, first)] {
-            let is_inside = code.mark == "`" && inner.mark != FENCE && inner.closer.end < code.closer.start;
-            if is_inside && openers.is_some_and(|at| self.collides(at, false)) {
-                return self.remove(inner);
-            }
-        }
-        let can_cross = match (first.mark, second.mark) {
-            ("*", "**") | ("**", "*") => seam.is_some(),
-            (one, other) => one == other && one.starts_with(['*', '~']),
-        };
-        let has_one_author =
-            || self.document.author(first.opener.start) == self.document.author(second.opener.start);
-        if second.closer.start < first.closer.start || can_cross || has_one_author() {
-            return;
-        }
-        let between = self.document.visible().slice(first.opener.end..second.opener.start);
-        // When a link is moved outward, any formatting that its author wrapped around it moves too.
-        let is_wrapped_link = second.mark == LINK
-            && leading_run_len(&between, "*~") == between.len()
-            && self.document.author(first.opener.end) == self.document.author(second.opener.start);
-        // Inline code cannot contain formatting, and a link's author may still be typing its URL.
-        if closers.is_some() && first.mark != "`" && second.mark != LINK {
-            self.move_markup(&second.closer, first.closer.start);
-        } else if is_wrapped_link || line_marker(&between, 0..between.len()).len() == between.len() {
-            self.move_markup(&second.opener, first.opener.start);
-        } else if closers.is_some_and(|at| self.collides(at, false)) {
-            self.remove(if second.mark == LINK { first } else { second });
-        } else if [first.mark, second.mark].contains(&FENCE) {
-            // A fence is on its own line and cannot move.
-        } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
-            // Code and links cannot be split, so they take precedence over the other format.
-            self.move_markup(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
-        } else if first.mark == "`" || !second.mark.starts_with(['*', '~']) {
-            let after = first.closer.end + usize::from(self.has_markup_at(first.closer.end, " "));
-            (after < second.closer.start).then(|| self.move_markup(&second.opener, after));
-        } else if self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
-            && self.is_local_insert(second.opener.start)
-        {
-            // Close the local user's format inside the overlapping format, and reopen it afterward.
-            let resumes = first.closer.end + usize::from(self.has_markup_at(first.closer.end, " "));
-            self.splices.extend([first.closer.start, resumes].map(|at| (at..at, second.mark.to_owned())));
-        }
-    }
-
-    /// Removes a delimiter pair, unless it belongs to a link whose URL has been entered.
-    fn remove(&mut self, Pair { mark, opener, closer }: &Pair) {
-        if *mark != LINK || self.has_markup_at(closer.start, NEW_LINK_END) {
-            self.delete(opener.clone());
-            self.delete(closer.clone());
-        }
-    }
-
-    fn is_removed(&self, pair: &Pair) -> bool {
-        [&pair.opener, &pair.closer].into_iter().all(|it| self.splices.iter().any(|(range, _)| range == it))
-    }
-
     /// Moves markup if the local user inserted it. Otherwise, the move is left to its author.
     fn move_markup(&mut self, markup: &Range<usize>, to: usize) {
         if self.is_local_insert(markup.start) {
@@ -546,13 +393,6 @@ impl Repair<'_> {
 
     fn has_markup_at(&self, at: usize, markup: &str) -> bool {
         self.document.visible().slice(at..at + markup.len()) == markup
-    }
-
-    /// Returns true if `markup` is at this position and was inserted as a unit.
-    fn has_intact_markup_at(&self, at: usize, markup: &str) -> bool {
-        self.has_markup_at(at, markup)
-            && (at + 1..at + markup.len())
-                .all(|at| self.document.next_insert_by_same_client(at - 1) == Some(at))
     }
 
     fn delete(&mut self, range: Range<usize>) {

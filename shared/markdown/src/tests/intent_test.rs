@@ -7,14 +7,14 @@
 //! may be visible. If an edit conflicts with a move or deletion of its table row or column, that row or
 //! column is allowed to remain. It may be duplicated only if a conflict marks it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use pulldown_cmark::{Event, Tag, TagEnd};
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::{Delta, VisibleText};
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::{cases, test_seed, test_seeds};
 
+use super::appearance::{Appearance, appearance};
 use super::*;
 
 const DOCUMENTS: [&str; 6] = [
@@ -26,15 +26,12 @@ const DOCUMENTS: [&str; 6] = [
     TABLE,
 ];
 
-const TABLE: &str =
+pub(super) const TABLE: &str =
     "| ant | bee | cat |\n| --- | --- | --- |\n| dog | elk | fox |\n| gnu | hen | jay |\n| owl | pig | ram |";
 
 /// A user action, consisting of the selection's anchor and head, a command name, and the text to type after
 /// the selection. If there is no command, the text replaces the selection.
 type Action = (usize, usize, &'static str, String);
-
-/// The properties of each word, by word and property name. A repeated word can have several values.
-type Appearance = BTreeMap<(String, &'static str), BTreeSet<String>>;
 
 const FORMATS: [&str; 5] = ["bold", "italic", "strike", "code", "link"];
 
@@ -212,88 +209,6 @@ impl Round {
     }
 }
 
-/// Describes how each word is rendered. Fails if any markup is visible, or if a table row has the wrong
-/// number of cells.
-fn appearance(text: &str) -> Result<Appearance, String> {
-    let (mut words, mut open, mut task) = (Appearance::new(), Vec::new(), None);
-    let (mut headers, mut column) = (BTreeMap::new(), 0);
-    for (event, range) in parse(text) {
-        match &event {
-            Event::Start(tag) => open.push((tag.clone(), range.start)),
-            Event::End(_) => drop(open.pop()),
-            _ => {}
-        }
-        match &event {
-            Event::Start(Tag::Table(_)) => headers.clear(),
-            Event::Start(Tag::TableHead | Tag::TableRow) => {
-                let line = &text[lines::at(text, range.start)];
-                let fits = |tag: &Tag<'_>| matches!(tag, Tag::Table(it) if it.len() + 1 == line.matches('|').count());
-                if !line.ends_with('|') || !open.iter().any(|(tag, _)| fits(tag)) {
-                    return Err(format!("the row {line:?} is broken"));
-                }
-            }
-            Event::End(TagEnd::TableCell) => column += 1,
-            Event::End(TagEnd::TableHead | TagEnd::TableRow) => column = 0,
-            Event::Start(Tag::Item) => task = None,
-            Event::TaskListMarker(is_done) => task = Some(*is_done),
-            _ => {}
-        }
-        let (Event::Text(content) | Event::Code(content)) = &event else { continue };
-        for word in content.split_whitespace() {
-            let mut set = |name, value: String| {
-                let values: &mut BTreeSet<_> = words.entry((word.to_owned(), name)).or_default();
-                // Only the innermost block is considered.
-                values.retain(|_| name != "block");
-                values.replace(value)
-            };
-            if word.len() != 3 || !word.chars().all(char::is_alphanumeric) {
-                return Err(format!("{word:?} shows"));
-            }
-            set("exists", String::new()).and_then(|_| set("repeated", String::new()));
-            let is_code = matches!(event, Event::Code(_));
-            is_code.then(|| set("code", String::new()));
-            for (tag, start) in &open {
-                let starts_line = !text[*start..range.start].trim_start().contains('\n');
-                match tag {
-                    Tag::Strong => set("bold", String::new()),
-                    Tag::Emphasis => set("italic", String::new()),
-                    Tag::Strikethrough => set("strike", String::new()),
-                    Tag::Link { .. } => set("link", String::new()),
-                    Tag::Heading { level, .. } => set("block", level.to_string()),
-                    Tag::BlockQuote(_)
-                        if lines::Prefix::parse(&text[lines::at(text, range.start)]).lead.contains('>') =>
-                    {
-                        set("block", "quote".into())
-                    }
-                    Tag::Item if starts_line => {
-                        let is_numbered = text[*start..].trim_start().starts_with(char::is_numeric);
-                        set("block", format!("item, numbered: {is_numbered}, done: {task:?}"))
-                    }
-                    Tag::Table(aligns) => {
-                        // New words start with `w`, so the original header sorts first.
-                        let name = headers.entry(column).or_insert_with(|| {
-                            let cell = text[range.start..].split(" |").next().unwrap().replace("https", "");
-                            cell.split(|it: char| !it.is_alphanumeric())
-                                .filter(|it| !it.is_empty())
-                                .min()
-                                .unwrap()
-                                .to_owned()
-                        });
-                        set("column", if name.starts_with('w') { "new".into() } else { name.clone() });
-                        let line = &text[lines::at(text, range.start)];
-                        let is_same =
-                            |row: &str| row.split(' ').any(|word| word.len() == 3 && line.contains(word));
-                        set("row", format!("{:?}", TABLE.lines().position(is_same)));
-                        (name == word).then(|| set("align", format!("{:?}", aligns[column]))).flatten()
-                    }
-                    _ => None,
-                };
-            }
-        }
-    }
-    Ok(words)
-}
-
 /// Picks a position where the command has an effect and a real user might plausibly run it.
 fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Option<(Action, String)> {
     let starts: Vec<_> = appearance(text)
@@ -439,6 +354,35 @@ fn only_conflicting_markup_is_repaired() {
             "|a|\n|-|\n|b|",
             vec![vec![at(1, "pageBreak", "c")], vec![at(10, "enter", "d"), at(15, "enter", "e")]],
             "|a|\n|-|\n|b|\n| d |\n| e |\n\n<div style=\"page-break-after: always\"></div>\n\nc",
+        ),
+        (
+            "- a",
+            vec![vec![at(3, "enter", "b")], [over(2, 3, "italic", ""), vec![at(4, "", " é")]].concat()],
+            "- *a é*\n- b",
+        ),
+        (
+            "a",
+            vec![over(0, 1, "strike", ""), [vec![at(0, "", "b ")], over(2, 3, "link", "")].concat()],
+            "b [~~a~~](https://)",
+        ),
+        (
+            "**a**",
+            vec![
+                vec![at(3, "heading3", "")],
+                vec![],
+                [over(2, 3, "bold", ""), vec![at(1, "heading3", "")]].concat(),
+            ],
+            "### a",
+        ),
+        (
+            "1. a\n2. b",
+            vec![over(8, 9, "strike", ""), vec![], vec![at(9, "list", ""), at(8, "tab", "")]],
+            "1. a\n   - ~~b~~",
+        ),
+        (
+            "- a\n- [ ] b",
+            vec![over(10, 11, "italic", ""), vec![], vec![at(11, "list", ""), at(7, "tab", "")]],
+            "- a\n  - *b*",
         ),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),

@@ -18,6 +18,9 @@ const DELIMITERS_MAX = 64
 /** Maximum line length to examine. */
 const LINE_CHARS_MAX = 16_000
 
+/** Maximum length of the typed text that is moved along with a delimiter. */
+const TYPED_CHARS_MAX = 200
+
 const FENCE = '```\n'
 const LINK = '['
 const NEW_LINK_END = '](https://)'
@@ -99,7 +102,7 @@ export function repair(
   })
   const cause = undone !== null ? 'undo' : isReconnect ? 'reconnect' : 'remote'
   const [inTables, grown] = planTables(before, doc, changed, new Authorship(text), cause, memory)
-  const splices = [...inTables, ...new Repair(doc, new Authorship(text), changes, undone).plan()]
+  const splices = [...inTables, ...new Repair(doc, new Authorship(text), changes, undone, cause === 'reconnect').plan()]
   // Text recovered on behalf of other users must survive this user's next undo.
   const amends = (inTables.length === 0 || cause === 'remote') && splices.some(({ insert }) => insert)
   if (amends) {
@@ -160,6 +163,7 @@ class Repair {
     private readonly history: Authorship,
     private readonly changes: Change[],
     private readonly undone: UndoStep,
+    private readonly isReconnect: boolean,
   ) {
     this.edges = changes.flatMap(({ from, to }) => [from, to])
   }
@@ -202,17 +206,36 @@ class Repair {
     for (let previous = first; at < first + DELIMITERS_MAX && markerOf(at) !== ''; previous = at, at += markerOf(at).length) {
       // `> - item` and `## 1. Title` are ordinary Markdown.
       const isMeaningless = /^(#+ \D|[^#>]\S* [^#>])/.test(markerOf(previous) + markerOf(at))
-      if (this.collides(at, isMeaningless)) this.delete(at, at + markerOf(at).length)
+      const isDuplicate = isMeaningless && this.meetsAcrossDeletion({ from: previous, to: at })
+      if (isDuplicate || this.collides(at, isMeaningless)) this.delete(at, at + markerOf(at).length)
     }
     // The other user may also have indented their marker.
     const indented = at + text.slice(at - from).search(/[^ \t]|$/)
     if (markerOf(indented) !== '' && this.collides(at, false)) this.delete(at, indented + markerOf(indented).length)
+    // One user's `*` before another user's indentation only looks like a bullet.
+    if (this.has(first, '* ') && this.collides(first + 1, false)) at = first
     for (const { to: end } of this.changes.filter(change => at < change.to && change.to < to)) {
-      const insert = markerOf(end)
-      if (insert === '' || !this.history.isOwn(end) || (this.history.collision(end) ?? end) > at) continue
+      const indent = /^ */.exec(text.slice(end - from))![0]
+      const marker = markerOf(end + indent.length)
+      if (marker === '' || !this.history.isOwn(end) || (this.history.collision(end) ?? end) > at) continue
+      const insert = indent + marker
       this.delete(end, end + insert.length)
       if (at === first) this.splices.push({ from: at, to: at, insert })
     }
+  }
+
+  /**
+   * True if a marker has just arrived, and only deleted text separates it from the local user's. The two were not
+   * inserted at the same position, so they do not collide.
+   */
+  private meetsAcrossDeletion(marker: Part): boolean {
+    // Online, such a marker may come from an undo whose own repair is still on its way.
+    return (
+      this.isReconnect &&
+      this.changes.some(({ from, to }) => from === marker.from && to === marker.to) &&
+      this.history.isOwn(marker.to) &&
+      this.history.followsDeleted(marker.to)
+    )
   }
 
   /** Repairs a restored number on an item that another user has nested. Such a list must start at 1. */
@@ -337,14 +360,19 @@ class Repair {
     const isSplit = (start: number): boolean => this.doc.lineAt(start).to < closer.from
     if (!isSplit(opener.to)) return
     // If a user has nested several formats, only the innermost delimiter touches the other user's text.
-    let seam = closer.from
-    while (this.history.author(seam - 1) === this.history.author(seam)) {
-      const inner = pairs.find(pair => pair.closer.to === seam)
+    let innermost = closer
+    while (this.history.author(innermost.from - 1) === this.history.author(innermost.from)) {
+      const inner = pairs.find(pair => pair.closer.to === innermost.from)
       if (inner === undefined) break
-      seam = inner.closer.from
+      innermost = inner.closer
     }
+    // If the user went on typing at the end of the format, that text moves with the innermost delimiter.
+    const next = this.history.insertedNext(innermost.to - 1) ?? innermost.from
+    const hasTyped = opener.to <= next && next < innermost.from && this.isTypedInOrder(next, innermost.from)
+    const seam = hasTyped ? next : innermost.from
     const start = this.history.collision(seam)
-    if (start !== undefined && isSplit(start)) this.relocate(closer, start)
+    if (start === undefined || !isSplit(start)) return
+    this.relocate({ from: innermost === closer ? seam : closer.from, to: closer.to }, start)
   }
 
   /** Nests two overlapping delimiter pairs correctly, or removes one pair if they are incompatible. */
@@ -380,6 +408,8 @@ class Repair {
     // Inline code cannot contain formatting, and a link's author may still be typing the URL.
     if (closers && first.mark !== '`' && second.mark !== LINK) this.relocate(second.closer, first.closer.from)
     else if (isWrappedLink || markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
+    else if (closers && this.hasTypedBeforeLink(first, second))
+      this.relocate({ from: first.opener.to, to: second.opener.to }, first.opener.from)
     else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
     else if ([first.mark, second.mark].includes(FENCE)) return
     // Code and links cannot be split, so they take precedence over the other format.
@@ -394,6 +424,17 @@ class Repair {
       // Close the local user's span inside the other span, and reopen it afterward.
       for (const at of [from, to + Number(this.has(to, ' '))]) this.splices.push({ from: at, to: at, insert: second.mark })
     }
+  }
+
+  /** True if only text that a link's author has typed separates the starts of a format and the link. */
+  private hasTypedBeforeLink(format: Pair, link: Pair): boolean {
+    return (
+      link.mark === LINK &&
+      format.mark !== FENCE &&
+      this.history.author(format.opener.to) === this.history.author(link.opener.from) &&
+      this.history.collision(format.opener.to) !== undefined &&
+      this.isTypedInOrder(format.opener.to, link.opener.from)
+    )
   }
 
   /** Removes a delimiter pair, unless it belongs to a link that already has a URL. */
@@ -427,9 +468,14 @@ class Repair {
 
   /** True if `markup` is at this position and was inserted as a unit. */
   private hasWhole(at: number, markup: string): boolean {
-    return (
-      this.has(at, markup) && [...markup.slice(1)].every((_, index) => this.history.insertedNext(at + index) === at + index + 1)
-    )
+    return this.has(at, markup) && this.isTypedInOrder(at, at + markup.length)
+  }
+
+  /** True if one user inserted these characters one after another, with no other insertion between. */
+  private isTypedInOrder(from: number, to: number): boolean {
+    if (to - from > TYPED_CHARS_MAX) return false
+    for (let at = from + 1; at < to; at++) if (this.history.insertedNext(at - 1) !== at) return false
+    return true
   }
 
   private delete(from: number, to: number): void {
