@@ -124,7 +124,8 @@ impl Repair<'_> {
     /// Fixes the nesting of two overlapping delimiter pairs, or removes one pair if they are incompatible.
     fn fix_overlap(&mut self, first: &Pair, second: &Pair) {
         let meet = |left: &Range<usize>, right: &Range<usize>| Some(left.end).filter(|at| *at == right.start);
-        let (openers, closers) = (meet(&first.opener, &second.opener), meet(&first.closer, &second.closer));
+        let openers = meet(&first.opener, &second.opener);
+        let closers = meet(&first.closer, &second.closer);
         let seam = openers.or(closers).or(meet(&second.closer, &first.closer));
         if first.mark == second.mark && seam.is_some_and(|at| self.collides(at, true)) {
             return self.remove(if openers.is_some() && first.closer.end < second.closer.start {

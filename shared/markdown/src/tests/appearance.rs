@@ -13,8 +13,11 @@ pub(super) type Appearance = BTreeMap<(String, &'static str), BTreeSet<String>>;
 /// Describes how each word is rendered. Fails if any markup is visible, or if a table row has the wrong
 /// number of cells.
 pub(super) fn appearance(text: &str) -> Result<Appearance, String> {
-    let (mut words, mut open, mut task) = (Appearance::new(), Vec::new(), None);
-    let (mut headers, mut column) = (BTreeMap::new(), 0);
+    let mut words = Appearance::new();
+    let mut open = Vec::new();
+    let mut task = None;
+    let mut headers = BTreeMap::new();
+    let mut column = 0;
     for (event, range) in parse(text) {
         match &event {
             Event::Start(tag) => open.push((tag.clone(), range.start)),
