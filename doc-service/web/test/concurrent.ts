@@ -28,7 +28,12 @@ class User {
 
   constructor(client: number) {
     this.doc.clientID = client
-    this.doc.on('update', (update, origin) => origin !== 'remote' && this.outbox.push(update))
+    this.doc.on('update', (update, origin, _, { changed }) => {
+      if (origin === 'remote') return
+      // The update of a transaction that changed nothing holds the insertions of a later one.
+      if (changed.size === 0 && !this.undoManager.undoing) throw new Error('half of a repair was sent')
+      this.outbox.push(update)
+    })
   }
 
   dispatch([anchor, head, command, typed]: Action): void {

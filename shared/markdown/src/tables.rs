@@ -205,8 +205,11 @@ pub(crate) fn align(edit: &mut MarkdownEdit, align: Align) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let cell = table.content(&edit.text, (DELIMITER, table.column))?;
     let (first, last) = edit.text[cell.clone()].find('-').zip(edit.text[cell.clone()].rfind('-'))?;
-    edit.replace(cell.start + last + 1..cell.end, if align == Align::Left { "" } else { ":" });
-    edit.replace(cell.start..cell.start + first, if align == Align::Center { ":" } else { "" });
+    // The repair of concurrent alignments relies on the leading colon being inserted first.
+    edit.replace_all(vec![
+        (cell.start..cell.start + first, if align == Align::Center { ":" } else { "" }),
+        (cell.start + last + 1..cell.end, if align == Align::Left { "" } else { ":" }),
+    ]);
     Some(())
 }
 

@@ -41,7 +41,10 @@ impl Repair<'_> {
         let starts =
             (line.start..).zip(line.text.chars()).filter(|(_, character)| "*~`[".contains(*character));
         for (at, _) in starts.take(DELIMITERS_MAX) {
-            if !pairs.iter().any(|pair| pair.opener.contains(&at) || pair.closer.contains(&at)) {
+            let is_paired = pairs.iter().any(|pair| pair.opener.contains(&at) || pair.closer.contains(&at));
+            // A `**` that a repair has moved has no partner, but its second half does not open italics.
+            let ends_bold_mark = at > line.start && self.has_intact_markup_at(at - 1, "**");
+            if !is_paired && !ends_bold_mark {
                 pairs.extend(PAIRS.iter().find_map(|(mark, closer)| {
                     let end = self.has_intact_markup_at(at, mark).then_some(at + mark.len())?;
                     let next = self

@@ -350,11 +350,20 @@ impl Repair<'_> {
         }
     }
 
-    /// Repairs doubled colons in a delimiter row.
+    /// Repairs doubled colons in a delimiter row. The two colons that center a column are kept together, so
+    /// that another user's undo cannot remove one of them.
     fn fix_alignment_colons(&mut self, delimiter: &Line) {
-        let pairs = (delimiter.start + 1..).zip(delimiter.text.as_bytes().windows(2));
-        for (at, _) in pairs.filter(|(_, pair)| *pair == b"::").take(DELIMITERS_MAX) {
-            if self.collides(at, true) {
+        let pairs = (1..).zip(delimiter.text.as_bytes().windows(2));
+        for (offset, _) in pairs.filter(|(_, pair)| *pair == b"::").take(DELIMITERS_MAX) {
+            let at = delimiter.start + offset;
+            if !self.collides(at, true) {
+                continue;
+            }
+            let before = &delimiter.text[..offset];
+            let cell = delimiter.start + before.trim_end_matches([':', '-']).len();
+            if self.has_markup_at(cell, ":") && self.document.next_insert_by_same_client(cell) == Some(at) {
+                self.delete(delimiter.start + before.trim_end_matches(':').len()..at);
+            } else {
                 self.delete(at..at + 1);
             }
         }

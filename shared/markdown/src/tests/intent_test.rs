@@ -148,8 +148,21 @@ impl Round {
         self.text.starts_with("1.") && self.users.iter().flatten().any(|action| action.2 == "tab")
     }
 
+    fn restores_removed_heading(&self) -> bool {
+        let mut undone = self.undoing.iter().flat_map(|user| &self.users[*user]);
+        undone.any(|action| action.2 == "heading2" && lines::at(self.text, action.1).start == 0)
+            && self.text.starts_with("## ")
+    }
+
     fn check(&self, (result, has_conflict): &Outcome) -> Result<(), String> {
-        let (initial, actual) = (appearance(self.text)?, appearance(result)?);
+        let initial = appearance(self.text)?;
+        // A heading that is restored before another user's list number shows both changes. No repair can tell
+        // it from a numbered heading that was typed on purpose.
+        let actual = if self.restores_removed_heading() {
+            appearance(&result.replacen("## 1. ", "## ", 1))?
+        } else {
+            appearance(result)?
+        };
         let own_view = |actions: &[Action]| {
             appearance(
                 &actions.iter().fold(self.text.to_owned(), |text, it| perform(&text, it).unwrap().text),
@@ -384,6 +397,11 @@ fn only_conflicting_markup_is_repaired() {
             vec![over(10, 11, "italic", ""), vec![], vec![at(11, "list", ""), at(7, "tab", "")]],
             "- a\n  - *b*",
         ),
+        (
+            "a",
+            vec![over(0, 1, "link", ""), vec![], [over(0, 1, "bold", ""), over(2, 3, "italic", "")].concat()],
+            "**[*a*](https://)**",
+        ),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
         ("## Intro", vec![vec![at(3, "", "1. ")], vec![]], "## 1. Intro"),
@@ -395,6 +413,38 @@ fn only_conflicting_markup_is_repaired() {
     .unzip();
     for (results, expected) in play_all(&rounds).into_iter().zip(expected) {
         assert_eq!(results.map(|(text, _)| text), [expected; 2]);
+    }
+}
+
+#[test]
+fn undoing_an_alignment_keeps_a_concurrent_centering() {
+    let align = |name| vec![(1, 1, name, String::new())];
+    let orders = [
+        (vec![align("alignRight"), align("alignCenter"), vec![]], vec![0]),
+        (vec![align("alignCenter"), align("alignRight"), vec![]], vec![1]),
+        (vec![align("alignRight"), vec![], align("alignCenter")], vec![0]),
+        (vec![align("alignRight"), align("alignRight"), align("alignCenter")], vec![0, 1]),
+    ];
+    let rounds = orders.map(|(users, undoing)| Round { text: "|a|\n|---|", users, undoing });
+    for (round, results) in rounds.iter().zip(play_all(&rounds)) {
+        assert_eq!(results.map(|(text, _)| text), ["|a|\n|:---:|"; 2], "{round:?}");
+    }
+}
+
+#[test]
+fn long_text_is_not_moved_with_a_delimiter() {
+    let rounds = [200, 201].map(|length| Round {
+        text: "- a",
+        users: vec![
+            vec![(3, 3, "enter", "b".into())],
+            vec![(2, 3, "italic", String::new()), (4, 4, "", "c".repeat(length))],
+        ],
+        undoing: Vec::new(),
+    });
+    let [short, long] = &play_all(&rounds)[..] else { panic!("expected two rounds") };
+    for app in 0..2 {
+        assert_eq!(short[app].0, format!("- *a{}*\n- b", "c".repeat(200)));
+        assert_eq!(long[app].0, format!("- *a\n- b{}*", "c".repeat(201)));
     }
 }
 

@@ -183,6 +183,7 @@ export const align = (wanted: Align): Command =>
     const [from, to] = contentAt(table, DELIMITER, table.column)!
     const dashes = view.state.sliceDoc(from, to)
     if (!dashes.includes('-')) return false
+    // The repair of concurrent alignments relies on the leading colon being inserted first.
     const colons = [
       { from, to: from + dashes.indexOf('-'), insert: wanted === 'center' ? ':' : '' },
       { from: from + dashes.lastIndexOf('-') + 1, to, insert: wanted === 'left' ? '' : ':' },

@@ -84,11 +84,24 @@ function followCaret({ view, startState: { doc, selection }, changes }: ViewUpda
   if (anchor !== undefined && head !== undefined) view.dispatch({ selection: { anchor, head } })
 }
 
-/**
- * Repairs a shared text that has just changed from `before` to `doc`. Call it from `afterTransaction`: the update of an
- * undo then includes what the repair inserts, so that peers do not insert it too.
- */
+/** Repairs a shared text that has just changed from `before` to `doc`. Call it from `afterTransaction`. */
 export function repair(
+  shared: SharedText,
+  before: Text,
+  doc: Text,
+  changed: ChangeDesc,
+  undone: UndoStep,
+  isReconnect: boolean,
+): void {
+  const run = (): void => repairNow(shared, before, doc, changed, undone, isReconnect)
+  // Yjs adds the insertions of a nested transaction, but not its deletions, to the updates that it has yet to emit.
+  // After an undo, that keeps peers from inserting the same text. After a remote change, they would receive half of
+  // the repair and try to repair that (findings/yjs-sends-half-of-a-nested-transaction.sh).
+  if (undone === null) shared.text.doc!.once('afterAllTransactions', run)
+  else run()
+}
+
+function repairNow(
   { text, undoManager, memory }: SharedText,
   before: Text,
   doc: Text,
@@ -308,10 +321,19 @@ class Repair {
     })
   }
 
-  /** Repairs doubled colons in a delimiter row. */
-  private alignments(delimiter: Line): void {
-    const doubled = [...delimiter.text.matchAll(/(?<=:):/g)].slice(0, DELIMITERS_MAX).map(({ index }) => delimiter.from + index)
-    for (const at of doubled) if (this.collides(at, true)) this.delete(at, at + 1)
+  /**
+   * Repairs doubled colons in a delimiter row. The two colons that center a column are kept together, so that another
+   * user's undo cannot remove one of them.
+   */
+  private alignments({ from, text }: Line): void {
+    for (const { index } of [...text.matchAll(/(?<=:):/g)].slice(0, DELIMITERS_MAX)) {
+      const at = from + index
+      if (!this.collides(at, true)) continue
+      const before = text.slice(0, index)
+      const cell = from + before.search(/(?<![:-])[:-]+$/)
+      if (this.has(cell, ':') && this.history.insertedNext(cell) === at) this.delete(from + before.search(/(?<!:):+$/), at)
+      else this.delete(at, at + 1)
+    }
   }
 
   /**
@@ -325,6 +347,8 @@ class Repair {
     for (const { index } of [...line.text.matchAll(/[*~`[]/g)].slice(0, DELIMITERS_MAX)) {
       const from = line.from + index
       if (pairs.some(({ opener, closer }) => [opener, closer].some(part => part.from <= from && from < part.to))) continue
+      // A `**` that a repair has moved has no partner, but its second half does not open italics.
+      if (index > 0 && this.hasWhole(from - 1, '**')) continue
       for (const [mark, closer] of PAIRS.filter(([mark]) => this.hasWhole(from, mark))) {
         const to = from + mark.length
         const next = this.history.insertedNext(to - 1) ?? to
