@@ -99,9 +99,9 @@ pub(super) fn total(scene: &mut Scene) -> Option<Action> {
         let current = aim.trail.list(list).ok_or(Miss::Gone)?;
         let below_list = Place { col: aim.list_column(list, col)?, ..current.next_row().first };
         let cell = if aim.reading.is_piecewise { aim.cell(seen_cell)? } else { below_list };
-        // The list may have grown into the total's row, but nobody means a total to include itself.
-        if numbers.last == cell && numbers.first != cell {
-            numbers.last.row -= 1;
+        // The list may have grown into or past the total's row, but nobody means a total to include itself.
+        if numbers.contains(cell) && numbers.first.row < cell.row {
+            numbers.last.row = cell.row - 1;
         }
         if uses_auto_sum && aim.is_original() {
             aim.on_range(cell, json!({"do": "auto_sum"}));
