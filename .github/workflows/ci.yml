@@ -7,12 +7,15 @@ jobs:
   all:
     runs-on: ubuntu-latest
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Network partition tests create network namespaces.
       options: --privileged
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: rustup component add clippy rustfmt
       # Caches compiled dependencies and cargo-nextest.
       - uses: Swatinem/rust-cache@v2

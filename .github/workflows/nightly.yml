@@ -29,7 +29,7 @@ jobs:
           - test --other-servers
     runs-on: ubuntu-latest
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests create network namespaces, and the package test boots Debian.
       options: --privileged --tmpfs /run
     timeout-minutes: 300
@@ -39,6 +39,9 @@ jobs:
       RUSTIDOCS_SEED: ${{ github.run_id }}
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.command == 'test --s3' || matrix.command == 'test --other-servers'

@@ -10,12 +10,15 @@ jobs:
     runs-on: ubuntu-latest
     container:
       # The binaries need this Debian release's libc or newer.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The package test boots Debian.
       options: --privileged --tmpfs /run
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: The tag is the version, and the changelog has it
         run: |

@@ -1,6 +1,5 @@
 //! The service lifecycle: connects to the cluster, opens the endpoints, and waits for a shutdown signal.
 
-use std::convert::Infallible;
 use std::io;
 use std::path::Path;
 use std::pin::pin;
@@ -274,7 +273,7 @@ async fn check_all_saved(service: &Service) -> Result<(), StartError> {
 /// Monitors the object store. Returns if it shows that this machine was removed from its cluster.
 async fn watch_store(service: &Service, machine: Option<&LocalMachine>) {
     let Some(store) = service.history.as_ref().map(|history| &history.store) else {
-        return std::future::pending().await;
+        std::future::pending().await
     };
     let name = machine_name(machine);
     let mut has_read_failed = false;
@@ -301,7 +300,7 @@ async fn report_store(
     machine: Option<&LocalMachine>,
     store: ServiceStore,
     is_failing: impl Fn() -> bool,
-) -> Infallible {
+) -> ! {
     let name = machine_name(machine);
     loop {
         sleep(STORE_CHECK_EVERY).await;
@@ -309,7 +308,7 @@ async fn report_store(
     }
 }
 
-async fn watch_index(service: &Service, machine: Option<&LocalMachine>) -> Infallible {
+async fn watch_index(service: &Service, machine: Option<&LocalMachine>) -> ! {
     report_store(service, machine, ServiceStore::Index, || service.finder.is_failing()).await
 }
 
@@ -317,8 +316,8 @@ async fn run_backups(
     service: &Service,
     machine: Option<&LocalMachine>,
     schedule: Option<&backup::Schedule>,
-) -> Infallible {
-    let Some(schedule) = schedule else { return std::future::pending().await };
+) -> ! {
+    let Some(schedule) = schedule else { std::future::pending().await };
     tokio::select! {
         biased;
         never = schedule.run() => never,
@@ -326,14 +325,14 @@ async fn run_backups(
     }
 }
 
-async fn track_generation(node: Option<&LocalNode>, store: Option<&Store>) -> Infallible {
+async fn track_generation(node: Option<&LocalNode>, store: Option<&Store>) -> ! {
     match node.zip(store) {
         Some((node, store)) => node.track_generation(store).await,
         None => std::future::pending().await,
     }
 }
 
-async fn recover_automatically(machine: &LocalMachine) -> Infallible {
+async fn recover_automatically(machine: &LocalMachine) -> ! {
     admin::recover_automatically(&machine.client(), |name| name == machine.name).await
 }
 
@@ -371,10 +370,10 @@ fn machine_name(machine: Option<&LocalMachine>) -> String {
     machine.map_or_else(host, |machine| machine.name.clone())
 }
 
-async fn maintain_history(service: &Service, retention: Retention) -> Infallible {
+async fn maintain_history(service: &Service, retention: Retention) -> ! {
     let Some(history) = &service.history else {
         tracing::warn!("version history and trash are disabled: start the service with --objects");
-        return std::future::pending().await;
+        std::future::pending().await
     };
     tokio::select! {
         biased;
@@ -384,7 +383,7 @@ async fn maintain_history(service: &Service, retention: Retention) -> Infallible
 }
 
 /// Restarts the local node after a write failure, once its disk is writable again.
-async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infallible {
+async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> ! {
     let mut looks = health.subscribe();
     while let Some(node) = node
         && looks.changed().await.is_ok()
@@ -478,7 +477,7 @@ async fn stop_signal() -> &'static str {
     let (Ok(mut term), Ok(mut int)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
         tracing::error!("failed to install signal handlers; only SIGKILL will stop this process");
-        return std::future::pending().await;
+        std::future::pending().await
     };
     tokio::select! {
         biased;

@@ -36,8 +36,8 @@ impl FromStr for NodeId {
             return Err(ParseNodeIdError);
         }
         let mut bytes = [0; NodeId::BYTES];
-        for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-            *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+        for (byte, &[high, low]) in bytes.iter_mut().zip(digits.as_chunks().0) {
+            *byte = digit(high)? << 4 | digit(low)?;
         }
         Ok(NodeId(bytes))
     }
@@ -53,8 +53,8 @@ impl fmt::Display for NodeId {
         // Write all digits in one call for speed: nodes.conf has many ids and is rewritten often during slot
         // migration.
         let mut text = [0; 2 * NodeId::BYTES];
-        for (pair, byte) in text.chunks_exact_mut(2).zip(self.0) {
-            pair.copy_from_slice(&[DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]]);
+        for (pair, byte) in text.as_chunks_mut().0.iter_mut().zip(self.0) {
+            *pair = [DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]];
         }
         f.write_str(std::str::from_utf8(&text).map_err(|_| fmt::Error)?)
     }

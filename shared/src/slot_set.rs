@@ -119,8 +119,8 @@ impl SlotSet {
     /// The 2,048-byte binary form. Slot `n` is bit `n % 8` of byte `n / 8`, as in the Redis bus header.
     pub fn to_wire(&self) -> [u8; SlotSet::WIRE_BYTES] {
         let mut wire = [0; SlotSet::WIRE_BYTES];
-        for (chunk, word) in wire.chunks_exact_mut(8).zip(self.words.iter()) {
-            chunk.copy_from_slice(&word.to_le_bytes());
+        for (chunk, word) in wire.as_chunks_mut().0.iter_mut().zip(self.words.iter()) {
+            *chunk = word.to_le_bytes();
         }
         wire
     }

@@ -115,7 +115,10 @@ const SYSTEM_TEST_PROGRAMS: &[&str] =
     &["convert", "faketime", "ip", "nginx", "soffice", "ssconvert", "xauth"];
 
 /// The test runner and its pinned version.
-const NEXTEST: (&str, &str) = ("cargo-nextest", "0.9.143");
+const NEXTEST: (&str, &str) = ("cargo-nextest", "0.9.155");
+
+/// The oldest major version of Node.js that is supported. Debian 12 only has 18.
+const NODE_MAJOR_MIN: u32 = 26;
 
 /// Installs missing system packages.
 pub(crate) fn install_system_packages(purpose: Purpose) -> TaskResult {
@@ -124,13 +127,6 @@ pub(crate) fn install_system_packages(purpose: Purpose) -> TaskResult {
     }
     let mut wanted = [BUILD_PACKAGES, RUN_PACKAGES].concat();
     wanted.extend(purpose.select(TEST_PACKAGES, SYSTEM_TEST_PACKAGES));
-    // Node.js and npm are needed to build the web app. An installed Node.js that is newer than Debian's is
-    // left in place.
-    for (program, package) in [("node", "nodejs"), ("npm", "npm")] {
-        if !is_on_path(program) {
-            wanted.push(package);
-        }
-    }
     install(&wanted)
 }
 
@@ -199,7 +195,18 @@ pub(crate) fn install_node_packages(folder: &Path) -> TaskResult {
     if !folder.join("package-lock.json").exists() || is_up_to_date(folder) {
         return Ok(());
     }
+    check_node_version(command("node --version").read().ok().as_deref())?;
     command("npm ci --no-audit --no-fund").current_dir(folder).run()
+}
+
+/// Checks the output of `node --version`, such as `v26.15.1`. `None` means that Node.js is not installed.
+fn check_node_version(version: Option<&str>) -> TaskResult {
+    let version = version.map_or("none", str::trim);
+    let major = version.trim_start_matches('v').split('.').next().and_then(|major| major.parse().ok());
+    if major >= Some(NODE_MAJOR_MIN) {
+        return Ok(());
+    }
+    Err(format!("Node.js {NODE_MAJOR_MIN} or later is required (found: {version}); see https://nodejs.org"))
 }
 
 /// Returns true if the installed Node.js packages are at least as new as their lockfile.
@@ -238,4 +245,17 @@ pub(crate) fn run_as_root(line: &str) -> Command {
     let mut command = command(&format!("{sudo}{line}"));
     command.env("DEBIAN_FRONTEND", "noninteractive");
     command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_node_version;
+
+    #[test]
+    fn old_or_missing_node_is_rejected() {
+        assert_eq!(check_node_version(Some("v26.0.0\n")), Ok(()));
+        assert_eq!(check_node_version(Some("v100.1.0\n")), Ok(()));
+        assert!(check_node_version(Some("v18.19.0\n")).is_err_and(|error| error.contains("found: v18.19.0")));
+        assert!(check_node_version(None).is_err_and(|error| error.contains("found: none")));
+    }
 }

@@ -72,7 +72,7 @@ pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> 
 /// Fails if an I/O error occurs.
 pub fn write(path: &Path, table: &UserTable) -> std::io::Result<()> {
     let text: Vec<u8> =
-        table.values().flat_map(|user| user.to_acl_line().into_iter().chain([b'\n'])).collect();
+        table.values().flat_map(|user| user.to_acl_line().into_iter().chain(*b"\n")).collect();
     let new = path.with_extension(format!("new-{:016x}", rustidocs_runtime::rng::random_u64()));
     let written = fs::create_private(&new, &text).and_then(|()| fs::rename(&new, path));
     if written.is_err() {

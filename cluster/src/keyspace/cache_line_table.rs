@@ -50,8 +50,8 @@ impl Bucket {
     #[inline]
     fn lanes_with(&self, tag: u16) -> impl Iterator<Item = usize> + use<> {
         let mut matches = 0_u32;
-        for lane in 0..LANES {
-            matches |= u32::from(self.tags[lane] == tag) << lane;
+        for (lane, &stored) in self.tags.iter().enumerate() {
+            matches |= u32::from(stored == tag) << lane;
         }
         std::iter::from_fn(move || {
             if matches == 0 {

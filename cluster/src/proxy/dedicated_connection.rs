@@ -33,7 +33,7 @@ struct Permit(Arc<AtomicUsize>);
 impl Permit {
     fn try_acquire(count: &Arc<AtomicUsize>) -> Option<Permit> {
         let one_more = |count: usize| (count < PROXY_DEDICATED_MAX).then_some(count + 1);
-        count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more).ok()?;
+        count.try_update(Ordering::Relaxed, Ordering::Relaxed, one_more).ok()?;
         Some(Permit(Arc::clone(count)))
     }
 }

@@ -5,7 +5,6 @@
 //! which tells them that they may have missed messages.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 
@@ -75,7 +74,7 @@ enum Command {
 
 impl Relay<'_> {
     /// Connects to the primary and relays messages until an error occurs.
-    async fn serve(&mut self, first: RelayRequests) -> io::Result<Infallible> {
+    async fn serve(&mut self, first: RelayRequests) -> io::Result<!> {
         let node = self.node;
         let timeout = node.config().peer_timeout();
         let mut connection = self.connect(Instant::now() + timeout).await?;

@@ -234,8 +234,8 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
         let (mut buffer, mut arg_ranges) = (Vec::new(), Vec::new());
         inline::split(line.as_bytes(), &mut buffer, &mut arg_ranges).map_err(error_with_path(&manifest))?;
         let value = |name: &[u8]| {
-            let pair = arg_ranges.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
-            std::str::from_utf8(&buffer[pair[1].clone()]).ok()
+            let [_, value] = arg_ranges.as_chunks().0.iter().find(|[key, _]| buffer[key.clone()] == *name)?;
+            std::str::from_utf8(&buffer[value.clone()]).ok()
         };
         match (value(b"file").filter(|name| !name.contains('/')), value(b"type")) {
             (Some(name), Some("b")) => files.insert(0, folder.join(name)),

@@ -174,7 +174,8 @@ fn task_box(view: &gtk::TextView, at: i32) -> Rect {
 }
 
 fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number: u64) {
-    let (layout, attributes) = (view.create_pango_layout(Some(&number.to_string())), pango::AttrList::new());
+    let layout = view.create_pango_layout(Some(&number.to_string()));
+    let mut attributes = pango::AttrList::new();
     TagStyle::Fixed.font().into_iter().for_each(|attribute| attributes.insert(attribute));
     layout.set_attributes(Some(&attributes));
     // Use the color of the period after the number, and the baseline of the item's text.

@@ -196,7 +196,7 @@ fn layout(
     looks: impl IntoIterator<Item = pango::Attribute>,
 ) -> pango::Layout {
     let layout = view.create_pango_layout(Some(&text.replace('\0', "\u{FFFD}")));
-    let attributes = pango::AttrList::new();
+    let mut attributes = pango::AttrList::new();
     looks.into_iter().for_each(|look| attributes.insert(look));
     layout.set_attributes(Some(&attributes));
     layout.set_auto_dir(false);

@@ -59,7 +59,7 @@ async fn stay(mut sender: Sender, renews: bool) {
     }
     let client = random_u64() >> 32;
     sleep(Duration::from_millis(random_u64() % RENEW_MS)).await;
-    for clock in 1.. {
+    for clock in 1..=u64::MAX {
         let entry = AwarenessEntry { client, clock, state: r#"{"user":{"name":"Ana"}}"# };
         sender.send(&Message::Awareness(&awareness::encode(&[entry]))).await;
         sleep(RENEW_EVERY).await;

@@ -1,6 +1,5 @@
 //! Identifies callers, and determines their role for each document.
 
-use std::convert::Infallible;
 use std::slice;
 use std::sync::Arc;
 
@@ -182,8 +181,8 @@ impl Auth {
     }
 
     /// Keeps the JWKS and the copy of the member list up to date.
-    pub async fn refresh(&self) -> Infallible {
-        let Some(keys) = &self.keys else { return std::future::pending().await };
+    pub async fn refresh(&self) -> ! {
+        let Some(keys) = &self.keys else { std::future::pending().await };
         let refresh_folders = || self.folders.refresh();
         tokio::select! {
             biased;

@@ -3,7 +3,6 @@
 //! The secret is the file's content, with surrounding whitespace trimmed. Any application that shares it can
 //! sign tokens too.
 
-use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -181,7 +180,7 @@ impl Keys {
     }
 
     /// Keeps the JWKS up to date.
-    pub(super) async fn refresh(&self) -> Infallible {
+    pub(super) async fn refresh(&self) -> ! {
         or_pending(self.jwks.as_ref().map(Jwks::refresh)).await
     }
 }

@@ -5,7 +5,6 @@
 //! a script. The list cannot change during that time, so the copy stays as accurate as it was before.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
@@ -83,7 +82,7 @@ impl MemberCache {
         client: &Client,
         mut changes: Receiver<PermissionChange>,
         refresh_folders: impl AsyncFn() -> Result<(), ClientError>,
-    ) -> Infallible {
+    ) -> ! {
         loop {
             let (began, version) = (Instant::now(), self.version.load(Ordering::SeqCst));
             let mut interval = REFRESH_INTERVAL;

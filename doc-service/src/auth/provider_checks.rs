@@ -3,8 +3,6 @@
 //! The provider does not report changes. The service therefore keeps each member's refresh token, and uses it
 //! to ask whether they still have an account, and what their address and groups are.
 
-use std::convert::Infallible;
-
 use futures_util::future::join_all;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_oidc::Transport;
@@ -24,7 +22,7 @@ const SEARCH_PAUSE: Duration = Duration::from_millis(500);
 
 impl Auth {
     /// Checks accounts as they become due, until the future is dropped.
-    pub async fn check_with_provider(&self, settings: &OidcSettings) -> Infallible {
+    pub async fn check_with_provider(&self, settings: &OidcSettings) -> ! {
         loop {
             let mut changes = self.subscribe();
             let checked = self.check_batch(settings).await;

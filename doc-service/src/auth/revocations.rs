@@ -116,7 +116,8 @@ impl Revocations {
 
 /// Returns the id of a document's current [sharing version](Meta::sharing_version).
 pub fn sharing_id(meta: &Meta) -> String {
-    format!("sharing-{:x}", Sha1::digest(format!("{} {} {}", meta.created, meta.sharing_version, meta.id)))
+    let digest = Sha1::digest(format!("{} {} {}", meta.created, meta.sharing_version, meta.id));
+    format!("sharing-{}", base16ct::lower::encode_string(&digest))
 }
 
 fn extend_with_limit(set: &mut BTreeSet<String>, ids: Vec<String>) {

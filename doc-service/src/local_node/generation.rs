@@ -4,7 +4,6 @@
 //! elsewhere. A running machine keeps incrementing a counter, its *generation*: first on its own disk, and
 //! then in the shared object store. The store can therefore be ahead only after a rollback.
 
-use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -70,11 +69,7 @@ impl Generation {
 
     /// Begins new generations until the future is dropped. Calls `restart_nodes` if a comparison that was
     /// postponed at startup reveals a rollback.
-    pub(super) async fn run<F: Future>(
-        &self,
-        store: &Store,
-        restart_nodes: impl FnOnce() -> F,
-    ) -> Infallible {
+    pub(super) async fn run<F: Future>(&self, store: &Store, restart_nodes: impl FnOnce() -> F) -> ! {
         if !self.was_compared.load(Ordering::Relaxed) && self.compare_when_available(store).await {
             restart_nodes().await;
         }

@@ -19,7 +19,6 @@ mod port;
 mod settings;
 mod supervisor;
 
-use std::convert::Infallible;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -158,7 +157,7 @@ impl LocalNode {
 
     /// Keeps recording in the object store how recent the data directory is. If the store was unavailable at
     /// startup and reveals a rollback later, the nodes are restarted.
-    pub async fn track_generation(&self, store: &Store) -> Infallible {
+    pub async fn track_generation(&self, store: &Store) -> ! {
         match &self.generation {
             Some(generation) => generation.run(store, || self.supervisor.restart()).await,
             None => std::future::pending().await,

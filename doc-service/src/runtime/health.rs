@@ -6,7 +6,6 @@
 //! the load is capped at two checks per second.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -151,7 +150,7 @@ impl Health {
     }
 
     /// Runs requested checks, and polls the settings in between.
-    pub async fn run(&self) -> Infallible {
+    pub async fn run(&self) -> ! {
         loop {
             let is_asked = timeout(LOOK_EVERY, self.asked.notified()).await.is_ok();
             let next = Instant::now() + CHECK_DISTANCE;

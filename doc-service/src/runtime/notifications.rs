@@ -1,7 +1,6 @@
 //! Delivers [change notifications](rustidocs_catalog::notifications) to the connections that watch them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -31,7 +30,7 @@ impl Notifications {
     }
 
     /// Forwards notifications from the cluster.
-    pub async fn run(&self, client: &Client) -> Infallible {
+    pub async fn run(&self, client: &Client) -> ! {
         loop {
             match client.subscribe(CHANNEL).await {
                 Ok(mut subscription) => {

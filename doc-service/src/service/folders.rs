@@ -1,6 +1,5 @@
 //! Puts documents in folders, and applies changes to the folders themselves (`docs/decisions/folders.md`).
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
@@ -204,7 +203,7 @@ impl Service {
     }
 
     /// Converts the folders of earlier versions, retrying until that succeeds. Never returns.
-    pub(super) async fn migrate_folders(&self) -> Infallible {
+    pub(super) async fn migrate_folders(&self) -> ! {
         while let Err(error) = self.try_migrate_folders().await.map_err(|error| error.to_string()) {
             tracing::debug!(error, "failed to migrate the folders");
             sleep(MIGRATION_RETRY_DELAY).await;

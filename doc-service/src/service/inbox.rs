@@ -56,7 +56,8 @@ impl Service {
                 continue;
             }
             let subject = document.map(DocumentId::as_str).or(folder);
-            let id = format!("{:x}", Sha1::digest(json!([kind, by.id, by.link, subject, role]).to_string()));
+            let digest = Sha1::digest(json!([kind, by.id, by.link, subject, role]).to_string());
+            let id = base16ct::lower::encode_string(&digest);
             let (by, title, id_text) = (by.clone(), title.to_owned(), document.map(DocumentId::to_string));
             let item = InboxItem {
                 id,

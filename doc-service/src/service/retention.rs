@@ -1,8 +1,6 @@
 //! The periodic review of all histories, which expires old versions and counts the storage that remains
 //! (`docs/decisions/history.md`).
 
-use std::convert::Infallible;
-
 use rustidocs_runtime::time::{Duration, now_ms, sleep};
 use shared::names::DocumentId;
 
@@ -20,10 +18,10 @@ const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
 impl Service {
     /// Reviews all histories now and then periodically, until the future is dropped. Unnamed versions
     /// expire at the age `kept`, if there is one.
-    pub async fn review_histories(&self, history: &HistoryStore, kept: Option<Duration>) -> Infallible {
+    pub async fn review_histories(&self, history: &HistoryStore, kept: Option<Duration>) -> ! {
         // Budgets only apply to members.
         if kept.is_none() && !self.auth.supports_links() {
-            return std::future::pending().await;
+            std::future::pending().await
         }
         loop {
             match self.review_all(history, kept).await {

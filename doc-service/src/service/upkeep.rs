@@ -1,6 +1,5 @@
 //! Background work for a service that authenticates its users, and the budget checks that depend on it.
 
-use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
@@ -33,7 +32,7 @@ const BUDGETS_PAUSE: Duration = Duration::from_millis(500);
 
 impl Service {
     /// Runs the background work until the future is dropped.
-    pub async fn run_upkeep(&self) -> Infallible {
+    pub async fn run_upkeep(&self) -> ! {
         tokio::select! {
             biased;
             never = self.sync_revocations() => never,
@@ -104,9 +103,9 @@ impl Service {
         Ok(accounts.into_keys().collect())
     }
 
-    async fn track_budgets(&self) -> Infallible {
+    async fn track_budgets(&self) -> ! {
         if !self.auth.supports_links() {
-            return std::future::pending().await;
+            std::future::pending().await
         }
         let (mut changes, mut is_upgraded) = (self.auth.subscribe(), false);
         loop {
@@ -128,7 +127,7 @@ impl Service {
         }
     }
 
-    async fn maintain_audit_log(&self) -> Infallible {
+    async fn maintain_audit_log(&self) -> ! {
         loop {
             sleep(UPKEEP_INTERVAL).await;
             self.auth.audit.flush(false).await;
@@ -161,9 +160,9 @@ impl Service {
 
     /// Writes new revocations to the object store, retrying until that succeeds, and periodically loads those
     /// of other services.
-    async fn sync_revocations(&self) -> Infallible {
+    async fn sync_revocations(&self) -> ! {
         if !self.auth.supports_links() {
-            return std::future::pending().await;
+            std::future::pending().await
         }
         let (revocations, mut load_at) = (&self.auth.revocations, Instant::now());
         loop {

@@ -161,8 +161,7 @@ impl Reservation {
         let open_max = self.memory.bound / 4 * 3;
         let most = if bytes <= open_max / LIGHT_DOCUMENTS { open_max } else { open_max / 8 * 7 };
         let resized = |all: usize| Some(all - self.bytes + bytes).filter(|new| *new <= most.max(all));
-        let has_room =
-            self.memory.reserved.fetch_update(Ordering::Relaxed, Ordering::Relaxed, resized).is_ok();
+        let has_room = self.memory.reserved.try_update(Ordering::Relaxed, Ordering::Relaxed, resized).is_ok();
         if has_room {
             self.record(bytes);
         }

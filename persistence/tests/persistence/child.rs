@@ -118,7 +118,7 @@ fn child_process_entry_point() {
 fn append_durably(store: &persistence::Store, keyspace: &Keyspace) {
     store.set_fsync(Fsync::EverySecond);
     block_on(async {
-        for number in 1.. {
+        for number in 1..=u64::MAX {
             let mut last = keyspace.add(store, slot(0), number).unwrap().generation;
             for other in 1..40 {
                 last = last.max(keyspace.add(store, slot(other * 400), number).unwrap().generation);

@@ -8,7 +8,6 @@
 //! The simulation bypasses this module, because the safety of the cluster must not depend on it.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicI64, AtomicU64};
 
@@ -63,9 +62,9 @@ pub fn wrong_clocks() -> Vec<WrongClock> {
 }
 
 /// Calls [`compare_with`] periodically, until the future is dropped. `cluster` returns its arguments.
-pub async fn follow_majority(cluster: impl Fn() -> (ClientConfig, Vec<Address>)) -> Infallible {
+pub async fn follow_majority(cluster: impl Fn() -> (ClientConfig, Vec<Address>)) -> ! {
     if SIMULATED {
-        return std::future::pending().await;
+        std::future::pending().await
     }
     let mut has_agreed = false;
     loop {
@@ -166,8 +165,7 @@ impl TrustedClock {
     /// Adopts the offset that a majority agrees on. A system clock that disagrees remains ignored.
     fn confirm(&self, offset_us: i64, uptime_us: u64) {
         self.offset_us.store(offset_us, Relaxed);
-        let _in_use =
-            self.ignored_since_us.fetch_update(Relaxed, Relaxed, |it| (it != 0).then_some(uptime_us));
+        let _in_use = self.ignored_since_us.try_update(Relaxed, Relaxed, |it| (it != 0).then_some(uptime_us));
     }
 }
 

@@ -176,11 +176,10 @@ impl Value {
             Value::Map(pairs) => {
                 pairs.iter().find(|(key, _)| key.as_bytes() == Some(name.as_bytes())).map(|(_, value)| value)
             }
-            other => other
-                .elements()?
-                .chunks_exact(2)
-                .find(|pair| pair[0].as_bytes() == Some(name.as_bytes()))
-                .map(|pair| &pair[1]),
+            other => {
+                let (pairs, _) = other.elements()?.as_chunks();
+                pairs.iter().find(|[key, _]| key.as_bytes() == Some(name.as_bytes())).map(|[_, value]| value)
+            }
         }
     }
 }

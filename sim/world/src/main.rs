@@ -58,6 +58,9 @@ mod world;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+// `Cargo.toml` explains why this crate is a dependency.
+use spin as _;
+
 fn main() -> ExitCode {
     match Arguments::parse(std::env::args().skip(1)) {
         Ok(Arguments { command: Command::Run, seed, plant, trace }) => {

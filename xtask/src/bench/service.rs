@@ -228,10 +228,9 @@ impl DocumentServer {
     }
 
     fn hocuspocus() -> Result<DocumentServer, String> {
-        let packages = root().join(HOCUSPOCUS);
-        let path = |file: &str| packages.join(file).display().to_string();
-        let (node, script, port) = (path("node_modules/.bin/node"), path("server.mjs"), free_port()?);
-        DocumentServer::start("hocuspocus", port, &[&node, &script], &format!("{port} DIR/documents.sqlite"))
+        let script = root().join(HOCUSPOCUS).join("server.mjs").display().to_string();
+        let port = free_port()?;
+        DocumentServer::start("hocuspocus", port, &["node", &script], &format!("{port} DIR/documents.sqlite"))
     }
 
     /// Starts `program` on the servers' core.

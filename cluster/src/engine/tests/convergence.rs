@@ -31,9 +31,9 @@ proptest! {
         network.silent.fill(false);
         let agreed = network.run_until(30 * TIMEOUT_MS, |n| n.all_up() && n.all_agree());
         prop_assert!(agreed, "{:#?}", (0..nodes).map(|n| network.ownership_view(n)).collect::<Vec<_>>());
-        for node in 0..nodes {
-            prop_assert_eq!(network.engines[node].topology().len(), nodes);
-            prop_assert_eq!(network.engines[node].topology().assigned_count(), 16_384);
+        for engine in &network.engines {
+            prop_assert_eq!(engine.topology().len(), nodes);
+            prop_assert_eq!(engine.topology().assigned_count(), 16_384);
         }
     }
 

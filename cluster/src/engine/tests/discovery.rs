@@ -49,9 +49,9 @@ fn cluster_meet_discovers_peer_id_and_local_address() {
     let mut network = Network::new(2, 1);
     network.meet(0, 1);
     assert!(network.run_until(5_000, |n| n.all_agree() && n.ownership_view(0).len() == 2));
-    for node in 0..2 {
+    for (node, engine) in network.engines.iter().enumerate() {
         let ip = IpAddr::from([127, 0, 0, node as u8 + 1]);
-        assert_eq!(network.engines[node].topology().me().address.unwrap().ip, Some(ip));
+        assert_eq!(engine.topology().me().address.unwrap().ip, Some(ip));
     }
 }
 

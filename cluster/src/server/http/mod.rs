@@ -19,7 +19,6 @@ mod metrics;
 mod profiles;
 mod routes;
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -89,7 +88,7 @@ async fn respond(
     request: Request<Incoming>,
     peer: SocketAddr,
     local: SocketAddr,
-) -> Result<Response, Infallible> {
+) -> Result<Response, !> {
     let began = Instant::now();
     let (head, body) = request.into_parts();
     let shown = access::authenticated_user(&node, &head.headers, peer);

@@ -13,7 +13,7 @@ fn address_replies(cluster: &Cluster) -> Vec<String> {
     for preferred in ["ip", "hostname", "unknown-endpoint"] {
         assert_eq!(client.cmd(&format!("CONFIG SET cluster-preferred-endpoint-type {preferred}")), "+OK");
         let slots = client.call(&["CLUSTER", "SLOTS"]).items;
-        reported.extend(slots.iter().map(|range| format!("{:?}", &range.items[2])));
+        reported.extend(slots.iter().map(|range| format!("{:?}", range.items[2])));
         for mut shard in client.call(&["CLUSTER", "SHARDS"]).items {
             let mut node: RawFrame = shard.items.remove(3).items.remove(0);
             let offset = node.items.iter().position(|item| item.text == b"replication-offset").unwrap();

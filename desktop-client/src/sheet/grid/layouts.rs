@@ -87,7 +87,7 @@ fn lay_out(context: &pango::Context, shown: &DisplayCell, width: i32) -> pango::
 
 /// A cell's font, size and style.
 pub(in crate::sheet) fn text_attributes(shown: &DisplayCell) -> pango::AttrList {
-    let attributes = pango::AttrList::new();
+    let mut attributes = pango::AttrList::new();
     if let Some(scale) = shown.scale {
         attributes.insert(pango::AttrFloat::new_scale(scale));
     }

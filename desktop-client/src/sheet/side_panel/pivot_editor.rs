@@ -283,7 +283,9 @@ fn edit_filter(PivotFilter { settings, .. }: &mut PivotFilter, edit: FieldEdit) 
         }
         FieldEdit::Item(item, is_included) => {
             settings.items.retain(|other| *other != item);
-            settings.items.extend(Some(item).filter(|_| is_included != settings.exclude));
+            if is_included != settings.exclude {
+                settings.items.push(item);
+            }
         }
         _ => {}
     }

@@ -378,7 +378,7 @@ impl Styler<'_> {
     }
 
     fn layout(&self, text: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> pango::Layout {
-        let attributes = pango::AttrList::new();
+        let mut attributes = pango::AttrList::new();
         for (look, bytes) in looks {
             for mut attribute in look.font() {
                 attribute.set_start_index(bytes.start as u32);

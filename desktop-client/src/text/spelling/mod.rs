@@ -161,7 +161,7 @@ impl SpellChecker {
         let screen = self.view.visible_rect();
         let [top, bottom] = [screen.y(), screen.y() + screen.height()].map(|y| self.view.line_at_y(y).0);
         let chars = surrounding_range(top, MARGIN_LINES, bottom.line() - top.line() + MARGIN_LINES);
-        let caret = Some(self.caret().offset()).filter(|_| self.is_typing.get());
+        let caret = self.is_typing.get().then(|| self.caret().offset());
         let is_done = |word: &Range<i32>| caret.is_none_or(|at| at < word.start || word.end < at);
         let wrong = self.unknown_words(chars.clone()).into_iter().filter(is_done);
         self.tags.set(chars, wrong.map(|word| (TagStyle::Misspelt, word)).collect());

@@ -137,7 +137,7 @@ fn examples_in_the_readme_receive_each_others_edits() {
     let redis = Example::shell(subscribe);
     redis.line_with("\"content\"");
 
-    let socket = Example::start("node", &["--experimental-websocket", "--no-warnings", "--eval", script]);
+    let socket = Example::start("node", &["--eval", script]);
     ben.wait_for_text("Hello from JavaScript!\n");
     let _publisher = Example::shell(publish);
     ben.wait_for_text("Hello from JavaScript!\nHello from Redis!\n");

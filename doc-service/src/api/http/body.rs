@@ -1,6 +1,5 @@
 //! Request bodies that are only read after the caller has been authorized.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::marker::PhantomData;
 use std::ops::Deref;
@@ -78,9 +77,9 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for ObjectVisitor<T> {
 }
 
 impl<S: Sync> FromRequest<S> for RequestBody {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request(request: Request, _: &S) -> Result<RequestBody, Infallible> {
+    async fn from_request(request: Request, _: &S) -> Result<RequestBody, !> {
         Ok(RequestBody(request))
     }
 }

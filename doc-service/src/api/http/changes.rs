@@ -10,7 +10,6 @@
 //! The service sends the text message `changed` when the subscription starts and after changes, with
 //! [heartbeats](shared::protocol::heartbeat) in between. The client does not send any messages.
 
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -100,7 +99,7 @@ pub(super) async fn upgrade(
 }
 
 impl Watcher {
-    async fn serve(&self, sink: &mut SplitSink<WebSocket, Message>) -> Result<Infallible, CloseReason> {
+    async fn serve(&self, sink: &mut SplitSink<WebSocket, Message>) -> Result<!, CloseReason> {
         let service = self.replicas.service();
         let mut permissions = PermissionWatcher::new(&service.auth);
         let claims = self.authorize().await?;

@@ -4,7 +4,6 @@
 //! No command reveals pattern subscriptions, so they do not count.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
@@ -44,7 +43,7 @@ impl Listeners {
 }
 
 /// Reports every document that has subscribers to its session, until the future is dropped.
-pub(super) async fn poll(context: &Arc<Context>) -> Infallible {
+pub(super) async fn poll(context: &Arc<Context>) -> ! {
     loop {
         let polls = all_nodes(&context.client).into_iter().map(|node| poll_node(context, node));
         let unresponsive = join_all(polls).await.into_iter().filter_map(Result::err).collect();

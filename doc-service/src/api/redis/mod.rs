@@ -17,7 +17,6 @@ mod relay;
 mod request;
 mod session;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use listeners::Listeners;
@@ -45,7 +44,7 @@ struct Context {
 }
 
 /// Serves Redis clients until the future is dropped.
-pub async fn serve(replicas: Arc<Replicas>, subscriptions: Subscriptions) -> Infallible {
+pub async fn serve(replicas: Arc<Replicas>, subscriptions: Subscriptions) -> ! {
     let service = replicas.service().clone();
     let (_serving, is_serving) = watch::channel(());
     let context = Arc::new(Context {

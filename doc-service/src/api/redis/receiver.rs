@@ -2,7 +2,6 @@
 //! request to the [relay](super::relay) of its document.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -92,7 +91,7 @@ impl Subscriptions {
 
 /// Receives requests until the future is dropped. If a node ends a subscription, for example because it is
 /// busy with a script, subscribes again.
-pub(super) async fn run(context: &Arc<Context>, mut subscriptions: Subscriptions) -> Infallible {
+pub(super) async fn run(context: &Arc<Context>, mut subscriptions: Subscriptions) -> ! {
     let budget = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
     let mut receiver =
         Receiver { context, relays: BTreeMap::new(), recent: RecentMessages::default(), budget };

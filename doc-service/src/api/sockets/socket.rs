@@ -1,7 +1,6 @@
 //! Drives a client's state machine over a real WebSocket: reads frames, writes the outbox, and enforces
 //! timeouts.
 
-use std::convert::Infallible;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 
@@ -171,7 +170,7 @@ pub(super) async fn notify_access_changes(
     outbox: &Outbox,
     authorization: &Authorization,
     changes: Option<watch::Receiver<AccessRole>>,
-) -> Infallible {
+) -> ! {
     if let Some(mut changes) = changes {
         while changes.changed().await.is_ok() {
             outbox.push(&[access_message(authorization)]);

@@ -10,8 +10,6 @@
 
 mod source;
 
-use std::convert::Infallible;
-
 use jsonwebtoken::{DecodingKey, Header};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
@@ -82,7 +80,7 @@ impl Jwks {
     }
 
     /// Keeps the keys up to date.
-    pub(super) async fn refresh(&self) -> Infallible {
+    pub(super) async fn refresh(&self) -> ! {
         loop {
             let _ = timeout(READ_EVERY - READ_PAUSE, self.wanted.notified()).await;
             match read(&self.settings.source).await {

@@ -1,6 +1,5 @@
 //! Takes backups at a fixed interval, on one service of the cluster (`docs/decisions/backups.md`).
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -67,7 +66,7 @@ impl Schedule {
     }
 
     /// Takes the backups that are due until the future is dropped.
-    pub async fn run(&self) -> Infallible {
+    pub async fn run(&self) -> ! {
         let mut retry_delay = RETRY_DELAY_MIN;
         let mut retry_at = Instant::now();
         loop {

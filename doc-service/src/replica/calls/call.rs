@@ -321,7 +321,7 @@ impl Idempotency {
             )));
         }
         let digest = request.iter().fold(Sha1::new(), Sha1::chain_update).finalize();
-        Ok(Idempotency { key: key.to_owned(), digest: format!("{digest:x}") })
+        Ok(Idempotency { key: key.to_owned(), digest: base16ct::lower::encode_string(&digest) })
     }
 }
 

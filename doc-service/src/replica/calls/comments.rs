@@ -122,7 +122,8 @@ impl CommentContext<'_> {
             Comments::for_document(&service.client, self.id),
         );
         let digest = Sha1::digest(json!([self.claims.user_key(), id, action]).to_string());
-        let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
+        let digest = base16ct::lower::encode_string(&digest);
+        let thread = action.thread().unwrap_or(&id).to_owned();
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
         let by = Commenter { mentions, ..self.commenter(name.as_deref(), key.as_deref()) };
         // On a retry, the quoted text may no longer exist.
@@ -291,7 +292,7 @@ impl CommentContext<'_> {
         let is_guest = self.claims.identity.is_some()
             && author.id.is_none()
             && (author.link.is_some() || author.name.is_none());
-        let key = key.filter(|_| is_guest).map(|key| format!("{:x}", Sha1::digest(key)));
+        let key = key.filter(|_| is_guest).map(|key| base16ct::lower::encode_string(&Sha1::digest(key)));
         author.name = author.name.or_else(|| Some(Collaborator::new(name?, None).name));
         Commenter { author, key, role: self.role, time: now_ms(), mentions: Vec::new() }
     }

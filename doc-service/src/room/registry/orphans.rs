@@ -6,7 +6,6 @@
 //! services need no locks.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
@@ -38,7 +37,7 @@ const CHECKS_AT_ONCE: usize = 16;
 
 impl RoomRegistry {
     /// Works through the changed documents until the future is dropped.
-    pub async fn adopt_orphans(self: &Arc<Self>, save_every: Duration) -> Infallible {
+    pub async fn adopt_orphans(self: &Arc<Self>, save_every: Duration) -> ! {
         // A running service saves its own documents well within this time.
         let interval = (save_every * 3 / 2).max(INTERVAL_MIN);
         // Each set has its own loop, so that an unavailable shard does not delay the others.

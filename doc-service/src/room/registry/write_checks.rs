@@ -4,7 +4,6 @@
 //! little. A check that finds only the service's own writes writes nothing, so it causes no further checks.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::StreamExt;
@@ -56,7 +55,7 @@ impl RoomRegistry {
     pub async fn follow_writes(
         self: &Arc<Self>,
         on_edits: impl Fn(&DocumentId) -> bool + Send + Sync + 'static,
-    ) -> Infallible {
+    ) -> ! {
         let keys = Arc::new(WrittenKeys::new(on_edits));
         tokio::select! {
             biased;
@@ -65,7 +64,7 @@ impl RoomRegistry {
         }
     }
 
-    async fn check_written_keys(self: &Arc<Self>, keys: &WrittenKeys) -> Infallible {
+    async fn check_written_keys(self: &Arc<Self>, keys: &WrittenKeys) -> ! {
         let started_at = Instant::now();
         let mut paused: BTreeSet<(Instant, DocumentKey, bool)> = BTreeSet::new();
         let mut checks = FuturesUnordered::new();

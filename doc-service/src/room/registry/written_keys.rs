@@ -5,7 +5,6 @@
 //! that happened while nobody was listening are found by a scan.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -177,7 +176,7 @@ impl WrittenKeys {
 
 impl RoomRegistry {
     /// Records the writes on all primaries until the future is dropped.
-    pub(super) async fn track_primaries(&self, keys: &Arc<WrittenKeys>) -> Infallible {
+    pub(super) async fn track_primaries(&self, keys: &Arc<WrittenKeys>) -> ! {
         let client = &self.context.client;
         let track = |node: Address| async move {
             let retired = async {
@@ -211,7 +210,7 @@ impl RoomRegistry {
         }
     }
 
-    async fn track_primary(&self, node: &Address, keys: &Arc<WrittenKeys>) -> Infallible {
+    async fn track_primary(&self, node: &Address, keys: &Arc<WrittenKeys>) -> ! {
         let mut overflows = keys.overflows.subscribe();
         let mut has_warned = false;
         loop {

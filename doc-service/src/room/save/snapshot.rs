@@ -342,7 +342,5 @@ async fn differs(readable: Value, known: Value) -> Result<bool, CatalogError> {
 
 /// Returns a SHA-1 digest in hexadecimal.
 pub(super) fn digest(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let nibbles = Sha1::digest(bytes).into_iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    nibbles.map(|nibble| char::from(DIGITS[usize::from(nibble)])).collect()
+    base16ct::lower::encode_string(&Sha1::digest(bytes))
 }

@@ -4,7 +4,6 @@
 //! document, an image or a part of the history. Each object is therefore also stored in the cluster until a
 //! service has read it back from the store, at least [`SETTLE_TIME`] later.
 
-use std::convert::Infallible;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
@@ -59,7 +58,7 @@ impl Copies {
     }
 
     /// Releases the copies of all services once they have settled, until the future is dropped.
-    pub(super) async fn run(&self, store: &Store) -> Infallible {
+    pub(super) async fn run(&self, store: &Store) -> ! {
         loop {
             let names = self.names().await;
             sleep(SETTLE_TIME).await;

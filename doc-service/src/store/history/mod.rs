@@ -77,7 +77,7 @@ impl HistoryStore {
 
 /// Returns a short digest of a document id, because the id itself may be too long for a file name.
 pub(crate) fn digest(id: &str) -> String {
-    format!("{:x}", Sha1::digest(id))
+    base16ct::lower::encode_string(&Sha1::digest(id))
 }
 
 /// Returns a document's history directory. If the id is reused later, the new document has a different

@@ -3,7 +3,6 @@
 //! Several services may upload the same parts. Readers deduplicate entries.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 
 use bytes::Bytes;
 use rustidocs_document::catalog::MetaLookup;
@@ -39,8 +38,8 @@ impl HistoryStore {
 
     /// Uploads pending parts, verifies recent uploads and purges expired trash until the future is dropped.
     /// Deleted documents expire after the time `trash_kept`.
-    pub async fn run(&self, trash_kept: Duration) -> Infallible {
-        let Some(copies) = &self.store.copies else { return self.upload_and_sweep(trash_kept).await };
+    pub async fn run(&self, trash_kept: Duration) -> ! {
+        let Some(copies) = &self.store.copies else { self.upload_and_sweep(trash_kept).await };
         tokio::select! {
             biased;
             never = self.upload_and_sweep(trash_kept) => never,
@@ -48,7 +47,7 @@ impl HistoryStore {
         }
     }
 
-    async fn upload_and_sweep(&self, trash_kept: Duration) -> Infallible {
+    async fn upload_and_sweep(&self, trash_kept: Duration) -> ! {
         let (mut sweep_at, mut swept_at, mut round) = (Instant::now(), Instant::now(), BTreeSet::new());
         loop {
             // A failed upload is deferred to the next round, so that it cannot starve other documents.

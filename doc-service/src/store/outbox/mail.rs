@@ -1,6 +1,5 @@
 //! Email to members.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::{Client, ClientError};
@@ -84,7 +83,7 @@ impl Mailer {
     }
 
     /// Sends queued messages until the future is dropped.
-    pub async fn run(&self) -> Infallible {
+    pub async fn run(&self) -> ! {
         super::deliver(self.queue.clone(), self.courier.clone()).await
     }
 }

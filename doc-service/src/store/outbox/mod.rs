@@ -14,7 +14,6 @@ pub mod mail;
 mod queue;
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::sync::Arc;
 
 pub use courier::{Courier, DeliveryError, Message};
@@ -27,7 +26,7 @@ use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 const POLL_EVERY: Duration = Duration::from_secs(1);
 
 /// Delivers a queue's messages until the future is dropped. No attempt waits for another recipient's.
-pub async fn deliver<C: Courier>(queue: DeliveryQueue, courier: C) -> Infallible {
+pub async fn deliver<C: Courier>(queue: DeliveryQueue, courier: C) -> ! {
     let courier = Arc::new(courier);
     let mut attempts = JoinSet::new();
     let mut busy = BTreeSet::new();

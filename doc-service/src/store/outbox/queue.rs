@@ -223,7 +223,7 @@ impl DeliveryQueue {
             Err(_) => return self.write(commands).await.map(|_| None),
         };
 
-        let claim_key = format!("{}:claim:{:x}", self.key, Sha1::digest(name));
+        let claim_key = format!("{}:claim:{}", self.key, base16ct::lower::encode_string(&Sha1::digest(name)));
         if busy.contains(&C::recipient(&message)) || !self.client.claim(&claim_key, CLAIM_DURATION).await? {
             return Ok(None);
         }

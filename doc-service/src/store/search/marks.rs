@@ -51,7 +51,7 @@ impl DocumentMark {
     }
 
     fn key(self, claims: &Claims) -> String {
-        let who = Sha1::digest(claims.user_key().unwrap_or_default());
-        format!("docs:{}:{who:x}", if self == DocumentMark::Star { "stars" } else { "recent" })
+        let who = base16ct::lower::encode_string(&Sha1::digest(claims.user_key().unwrap_or_default()));
+        format!("docs:{}:{who}", if self == DocumentMark::Star { "stars" } else { "recent" })
     }
 }

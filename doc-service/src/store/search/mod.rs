@@ -17,7 +17,6 @@ mod mirror;
 mod tags;
 
 use std::collections::{HashMap, HashSet};
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -100,8 +99,8 @@ impl DocumentFinder {
     }
 
     /// Updates the indexes on disk, and erases deleted documents from them, until the future is dropped.
-    pub async fn run(&self) -> Infallible {
-        let Some(directory) = &self.directory else { return std::future::pending().await };
+    pub async fn run(&self) -> ! {
+        let Some(directory) = &self.directory else { std::future::pending().await };
         let workspace = self.workspace(DEFAULT_WORKSPACE);
         loop {
             sleep(UPKEEP_PAUSE).await;

@@ -9,7 +9,6 @@
 mod delivery;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use base64::Engine;
@@ -279,9 +278,9 @@ impl Webhooks {
     }
 
     /// Delivers messages. Each webhook has its own task, so a slow one does not block the rest.
-    pub async fn run(&self) -> Infallible {
+    pub async fn run(&self) -> ! {
         // Dropping a `JoinSet` aborts its task.
-        let mut running: BTreeMap<String, JoinSet<Infallible>> = BTreeMap::new();
+        let mut running: BTreeMap<String, JoinSet<!>> = BTreeMap::new();
         loop {
             let pause = if self.load().await.is_ok() { LOAD_EVERY } else { LOAD_RETRY_AFTER };
             let known = self.known.lock().clone().unwrap_or_default();

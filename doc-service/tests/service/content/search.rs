@@ -61,8 +61,8 @@ fn call(stage: &ServiceFixture, command: &str) {
 
 /// Writes a snapshot as the service does, so that it does not count as an edit.
 fn store_snapshot(stage: &ServiceFixture, id: &str, text: &str) {
-    let digest = Sha1::digest(text);
-    call(stage, &format!("HSET doc:{{{id}}}:meta snapshot {digest:x} snapshot_bytes {}", text.len()));
+    let digest = base16ct::lower::encode_string(&Sha1::digest(text));
+    call(stage, &format!("HSET doc:{{{id}}}:meta snapshot {digest} snapshot_bytes {}", text.len()));
     call(stage, &format!("SET doc:{{{id}}} {text}"));
 }
 

@@ -32,7 +32,7 @@ fn format_runs(changes: &Value, runs: &Value) -> String {
             ("kept", None) => text.to_owned(),
             (change, name) => format!(
                 "[{}{text}:{}]",
-                &change[..1].replace('a', "+").replace('r', "-").replace('k', ""),
+                change[..1].replace('a', "+").replace('r', "-").replace('k', ""),
                 name.unwrap_or("?")
             ),
         }

@@ -111,7 +111,7 @@ fn history_and_trash_use_the_storage_budget_until_they_are_deleted_forever() {
     let notes = eve.create_text("Notes", "one");
 
     // A fifth of this text may stay in the log. The rest takes more than 1 MiB even when it is compressed.
-    let hash = |number: u32| format!("{:x}\n", Sha1::digest(number.to_be_bytes()));
+    let hash = |number: u32| base16ct::lower::encode_string(&Sha1::digest(number.to_be_bytes())) + "\n";
     let text: String = (0..75_000).map(hash).collect();
     let draft = eve.create_text("Draft", "two");
     eve.append(&draft, &text);

@@ -188,7 +188,7 @@ impl Calculator {
                 let outcome = self.evaluate_within_limits(None, interruptions)?;
                 if !outcome.is_canceled {
                     // Another calculator would not know which formulas were withheld from the engine.
-                    let engine = Some(&mut self.engine).filter(|_| self.over_limit.is_empty());
+                    let engine = self.over_limit.is_empty().then_some(&mut self.engine);
                     self.spare_engine = imported.complete(&outcome, engine);
                 }
                 Ok(outcome)

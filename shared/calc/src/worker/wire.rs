@@ -6,7 +6,7 @@ pub use postcard::from_bytes as decode;
 /// Encodes a batch or its outcome.
 pub fn encode(message: &impl serde::Serialize) -> Vec<u8> {
     // Only sequences of unknown length can fail. An empty message is rejected when it is decoded.
-    postcard::to_extend(message, Vec::new()).unwrap_or_default()
+    postcard::to_vec(message).unwrap_or_default()
 }
 
 #[cfg(test)]

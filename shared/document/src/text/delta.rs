@@ -33,7 +33,8 @@ pub fn diff(old: &VisibleText, new: &str) -> Vec<Delta> {
 
 /// Returns the lengths in bytes of the common prefix and suffix, which never overlap or split a character.
 pub fn common_affixes(one: &str, other: &str) -> (usize, usize) {
-    let chunks = one.as_bytes().chunks_exact(CHUNK_BYTES).zip(other.as_bytes().chunks_exact(CHUNK_BYTES));
+    let [one_chunks, other_chunks] = [one, other].map(|text| text.as_bytes().as_chunks::<CHUNK_BYTES>().0);
+    let chunks = one_chunks.iter().zip(other_chunks);
     let skipped = count_equal(chunks) * CHUNK_BYTES;
     let head = one.floor_char_boundary(skipped + count_equal(one.bytes().zip(other.bytes()).skip(skipped)));
 

@@ -83,8 +83,7 @@ impl Record {
 
 impl Definition {
     fn random(rng: &mut Rng, records: &[Record]) -> Definition {
-        let value =
-            |rng: &mut Rng| (pick(rng, &FUNCTIONS), Some(pick(rng, &SHARES)).filter(|_| rng.below(3) == 0));
+        let value = |rng: &mut Rng| (pick(rng, &FUNCTIONS), (rng.below(3) == 0).then(|| pick(rng, &SHARES)));
         let values = Vec::from_iter((0..=rng.below(2)).map(|_| value(rng)));
         let group = |rng: &mut Rng| Group {
             field: rng.below(5) as usize,

@@ -223,7 +223,7 @@ impl Reader<'_> {
                 read_entry(&mut self.archives, note, FILE_BYTES_MAX)?.ok_or_else(content_too_large)?;
             let file_name = note.rsplit('/').next().unwrap_or(note);
             let place = if self.is_from_notion { notion::title(note, "") } else { file_name.to_owned() };
-            self.read.current = Some(place).filter(|_| notes.len() > 1);
+            self.read.current = (notes.len() > 1).then_some(place);
             match self.add_note(&bytes, note) {
                 Ok(read) if notes.len() > 1 => {
                     read.folder = resolve_path(if has_one_top { "" } else { name }, folder_of(note));

@@ -291,9 +291,9 @@ impl WorkbookScope {
             return Some(after);
         };
         self.has_sheet_ranges.update(|it| it || first != last);
-        for sheet in first.min(last)..=first.max(last) {
-            out.push_str(if sheet > first.min(last) { "," } else { "" });
-            push_sheet_name(out, &self.sheets[sheet]);
+        for (index, sheet) in self.sheets[first.min(last)..=first.max(last)].iter().enumerate() {
+            out.push_str(if index > 0 { "," } else { "" });
+            push_sheet_name(out, sheet);
             out.push_str(&text[..length]);
         }
         Some(&text[length..])

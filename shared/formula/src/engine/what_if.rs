@@ -75,7 +75,12 @@ impl Engine {
             let Some(Expr::WhatIf(args)) = self.formula(at).map(|formula| &formula.expr) else { continue };
             let cells: Vec<Address> = args.iter().map(|cell| cell.resolve(at.row).first()).collect();
             let scenario = scenarios.entry(cells[1..].to_vec()).or_insert_with_key(|pairs| Scenario {
-                inputs: pairs.chunks_exact(2).map(|pair| (pair[0], self.value(pair[1]).clone())).collect(),
+                inputs: pairs
+                    .as_chunks()
+                    .0
+                    .iter()
+                    .map(|&[input, source]| (input, self.value(source).clone()))
+                    .collect(),
                 outputs: Vec::new(),
             });
             scenario.outputs.push((at, cells[0]));

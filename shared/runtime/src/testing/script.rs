@@ -29,7 +29,7 @@ impl Script {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("failed to run node (install it with apt-get install nodejs or cargo xtask setup)");
+            .expect("failed to run node (install Node.js 26 or later)");
         let requests = child.stdin.take().expect("stdin should be piped");
         let answers = BufReader::new(child.stdout.take().expect("stdout should be piped"));
         Script { child, requests, answers }

@@ -347,7 +347,7 @@ impl StoredRange<'_> {
     fn slots(&self, axis: Axis) -> Option<[DimensionKey; 2]> {
         let [one, other] =
             self.anchors(axis)?.map(|id| self.sheet.dimension(axis).key_for_id(anchor::base_anchor(id)));
-        Some([one?, other?]).filter(|_| one != other)
+        (one != other).then_some([one?, other?])
     }
 
     fn span(&self, axis: Axis) -> Option<(usize, usize)> {

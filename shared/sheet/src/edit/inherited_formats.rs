@@ -346,9 +346,8 @@ fn binary_op_format(left: InheritedFormat, operator: char, right: InheritedForma
         (Some((DateTime, one)), Some((DateTime, other))) if adds => match (dated(&one), dated(&other)) {
             (false, false) => duration_format(&one, &other),
             (true, true) => None,
-            (true, false) => Some((DateTime, format!("{one} hh:mm")))
-                .filter(|_| !one.contains('h'))
-                .or(Some((DateTime, one))),
+            (true, false) if one.contains('h') => Some((DateTime, one)),
+            (true, false) => Some((DateTime, format!("{one} hh:mm"))),
             (false, true) => Some((DateTime, other)),
         },
         (Some((DateTime, format)), None) if adds => Some((DateTime, format)),

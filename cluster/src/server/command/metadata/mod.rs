@@ -84,7 +84,7 @@ pub fn all() -> &'static [CommandMetadata] {
 
 /// Returns a command's subcommands.
 pub fn subcommands(name: &str) -> impl Iterator<Item = &'static CommandMetadata> {
-    let first = FACTS.partition_point(|facts| facts.name.bytes().lt(name.bytes().chain([b'|'])));
+    let first = FACTS.partition_point(|facts| facts.name.bytes().lt(name.bytes().chain(*b"|")));
     FACTS[first..]
         .iter()
         .take_while(move |facts| facts.name.split_once('|').is_some_and(|(it, _)| it == name))

@@ -148,7 +148,7 @@ pub(crate) async fn read_html(clipboard: &gdk::Clipboard) -> Option<String> {
 fn decode_html(html: Vec<u8>) -> String {
     match html.strip_prefix(&[0xff, 0xfe]) {
         Some(wide) => {
-            let letters = wide.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
+            let letters = wide.as_chunks().0.iter().copied().map(u16::from_le_bytes);
             char::decode_utf16(letters).map(|letter| letter.unwrap_or('\u{fffd}')).collect()
         }
         None => String::from_utf8_lossy(&html).into_owned(),

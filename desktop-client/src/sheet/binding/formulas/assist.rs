@@ -64,7 +64,7 @@ impl Binding {
     }
 
     fn color_references(&self, marks: &[ReferenceHighlight]) {
-        let letters = pango::AttrList::new();
+        let mut letters = pango::AttrList::new();
         for mark in marks {
             let color = colors::reference_color(&self.parts.grid, mark.color);
             let part = |part: f32| (part * f32::from(u16::MAX)) as u16;

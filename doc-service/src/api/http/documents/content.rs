@@ -1,7 +1,5 @@
 //! `/documents/{id}/content`: reads or replaces a whole document, in any of its formats.
 
-use std::convert::Infallible;
-
 use axum::body::Body;
 use axum::http::header::{ACCEPT, CONTENT_TYPE};
 use axum::http::{HeaderMap, Method};
@@ -80,7 +78,7 @@ pub(crate) async fn read(Exporter(request, query): Exporter<ReadContentQuery>) -
             let format = reads::choose_format(kind, &formats, sheet.as_deref())?;
             if request.parts.method == Method::HEAD {
                 // The length is unknown without loading the document. For an empty body, axum would report 0.
-                let body = Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
+                let body = Body::from_stream(stream::empty::<Result<Bytes, !>>());
                 return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
             }
             download(&request, format, sheet).await?

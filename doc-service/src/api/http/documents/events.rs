@@ -1,7 +1,6 @@
 //! `/documents/{id}/events`: streams JSON events, either as server-sent events or over a WebSocket. The
 //! WebSocket also accepts commands.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -138,7 +137,7 @@ async fn sse_response(replicas: &Replicas, authorization: Authorization, base: O
         (CACHE_CONTROL.as_str(), "no-store"),
         ("x-accel-buffering", "no"),
     ];
-    Ok((headers, Body::from_stream(chunks.flat_map(stream::iter).map(Ok::<_, Infallible>))).into_response())
+    Ok((headers, Body::from_stream(chunks.flat_map(stream::iter).map(Ok::<_, !>))).into_response())
 }
 
 /// Encodes events as `text/event-stream` without copying. An empty list becomes a comment.

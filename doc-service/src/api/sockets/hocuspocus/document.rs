@@ -1,7 +1,6 @@
 //! Handles a single document on a HocuspocusProvider connection.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -309,11 +308,11 @@ async fn request_token_refresh(
     to_socket: &mpsc::Sender<SocketMessage>,
     key: &str,
     authorization: &Authorization,
-) -> Infallible {
+) -> ! {
     loop {
         let left = authorization.time_left();
         if authorization.claims().expires.is_none() || left < TOKEN_LEFT_MIN {
-            return std::future::pending().await;
+            std::future::pending().await
         }
         sleep(left - TOKEN_ASKED_BEFORE.min(left / 2)).await;
         let _ = send(to_socket, key, message::TOKEN).await;

@@ -1,7 +1,5 @@
 //! Performs the recoveries that lose nothing and need no confirmation, such as after a disk replacement.
 
-use std::convert::Infallible;
-
 use futures_util::future::join_all;
 use rustidocs_runtime::client::ClientConfig;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
@@ -18,7 +16,7 @@ const STATUS_AGE_MAX: Duration = Duration::from_secs(3);
 
 /// Watches the nodes in `config.seeds` until the future is dropped. All machines arrive at the same plan, and
 /// the one with its first new primary carries it out. `is_own` returns true for this machine's name.
-pub async fn recover_automatically(config: &ClientConfig, is_own: impl Fn(&str) -> bool) -> Infallible {
+pub async fn recover_automatically(config: &ClientConfig, is_own: impl Fn(&str) -> bool) -> ! {
     let mut previous = Vec::new();
     loop {
         sleep(LOOK_EVERY).await;

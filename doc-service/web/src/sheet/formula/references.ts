@@ -39,7 +39,7 @@ function scan(formula: string): Reference[] {
     pattern.lastIndex = at
     return pattern.exec(formula)
   }
-  for (let at = 1; at < formula.length; ) {
+  for (let at = 1; at < formula.length;) {
     const reference = match(REFERENCE, at)
     const cells = reference === null ? null : cellsOf(reference[3]!)
     if (reference !== null && cells !== null) {

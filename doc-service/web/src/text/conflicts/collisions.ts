@@ -15,7 +15,7 @@ const SIDES: [Side, Side] = [MINE, THEIRS]
 /** Returns the conflicts by id. `author` is the local user's name. */
 export function findConflicts(weave: Character[], author: string): Map<string, StoredConflict> {
   const conflicts = new Map<string, StoredConflict>()
-  for (let start = 0; start < weave.length && conflicts.size < CONFLICTS_MAX; ) {
+  for (let start = 0; start < weave.length && conflicts.size < CONFLICTS_MAX;) {
     let end = start
     while (end < weave.length && (!isUnchanged(weave[end]!) || continuesWord(weave, end))) end++
     const characters = weave.slice(start, end)

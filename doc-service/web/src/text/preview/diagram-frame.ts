@@ -3,8 +3,7 @@
 
 import mermaid from 'mermaid'
 
-// The result is shown as an image, where HTML labels are unreliable.
-mermaid.initialize({ startOnLoad: false, suppressErrorRendering: true, htmlLabels: false })
+mermaid.initialize({ startOnLoad: false, suppressErrorRendering: true })
 
 addEventListener('message', async ({ data, ports: [reply] }: MessageEvent<string>) => {
   try {

@@ -158,7 +158,7 @@ export function closesOldComment(input: Input, fragments: readonly TreeFragment[
     const end = Math.min((fragments[index + 1]?.from ?? input.length) + 2, input.length)
     if (to < 2 || !input.read(to - 2, end).includes('%%')) return false
     const text = input.read(0, to)
-    for (let at = text.lastIndexOf('\n'); at > 0; ) {
+    for (let at = text.lastIndexOf('\n'); at > 0;) {
       at = text.lastIndexOf('%%', at - 1)
       const old = fragments.find(it => it.from <= at && at < it.to)
       if (old === undefined) break

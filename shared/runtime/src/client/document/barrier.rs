@@ -263,7 +263,7 @@ async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
                 "failed to republish an unsaved edit; will retry"
             );
             sleep(publishers.core.config.backoff_max).await;
-            edit = returned;
+            edit = *returned;
         }
     }
 }

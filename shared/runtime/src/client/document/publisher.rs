@@ -138,10 +138,10 @@ impl Publishers {
         self: &Arc<Self>,
         edit: UnsavedEdit,
         deadline: Instant,
-    ) -> Result<LogId, (ClientError, UnsavedEdit)> {
+    ) -> Result<LogId, (ClientError, Box<UnsavedEdit>)> {
         // On a primary that evicts keys, any write could evict another document.
         if let Err(error) = self.core.capabilities.check(&self.core).await {
-            return Err((error, edit));
+            return Err((error, Box::new(edit)));
         }
 
         let mut bytes = BytesMut::new();
@@ -154,7 +154,7 @@ impl Publishers {
                 delivered.guard.mark_published(delivered.connection, edit, self);
                 Ok(id)
             }
-            Err(error) => Err((error, edit)),
+            Err(error) => Err((error, Box::new(edit))),
         }
     }
 

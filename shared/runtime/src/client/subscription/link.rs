@@ -1,7 +1,6 @@
 //! The subscription connection to one node.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 
@@ -129,7 +128,7 @@ impl SubscriberConnection {
         &mut self,
         subscribers: &mut mpsc::Receiver<Subscriber>,
         mut changes: watch::Receiver<u64>,
-    ) -> io::Result<Infallible> {
+    ) -> io::Result<!> {
         let dropped = || io::Error::other("the client was dropped");
         let mut tick = Instant::now() + TICK;
         loop {
