@@ -2,6 +2,8 @@
 
 use rustidocs_runtime::time::now_ms;
 
+use crate::runtime::duration;
+
 /// Maximum lifetime, in seconds: ten years.
 const SECONDS_MAX: u64 = 10 * 366 * 24 * 3_600;
 
@@ -17,7 +19,7 @@ pub struct LifetimeError;
 /// Fails if the string is not a valid duration, or if the duration is less than one second or more than ten
 /// years.
 pub fn parse_seconds(text: &str) -> Result<u64, LifetimeError> {
-    let seconds = humantime::parse_duration(text).ok().map(|time| time.as_secs());
+    let seconds = duration::parse(text).map(|time| time.as_secs());
     seconds.filter(|seconds| (1..=SECONDS_MAX).contains(seconds)).ok_or(LifetimeError)
 }
 

@@ -4,7 +4,6 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use humantime::format_duration;
 use rustidocs_runtime::client::config::ParseUrlError;
 use rustidocs_runtime::client::{ClientConfig, Encryption};
 use rustidocs_runtime::fs;
@@ -13,6 +12,7 @@ use rustidocs_runtime::time::Duration;
 use super::invitation::Invitation;
 use super::{AuthSettings, EndpointFlags, ServerFlags, StorageFlags};
 use crate::runtime::bad_settings::SettingsError;
+use crate::runtime::duration;
 use crate::runtime::log::LogFormat;
 use crate::store::history::expiry::Retention;
 use crate::store::history::store::StoreAddress;
@@ -265,8 +265,8 @@ fn parse_duration(
     (least, most): (Duration, Duration),
 ) -> Result<Duration, SettingsError> {
     let bad = |why: &str| SettingsError { name, value: text.to_owned(), why: why.to_owned() };
-    let time = humantime::parse_duration(text).map_err(|_| bad("expected a duration, such as 3s"))?;
-    let bounds = || format!("must be between {} and {}", format_duration(least), format_duration(most));
+    let time = duration::parse(text).ok_or_else(|| bad("expected a duration, such as 3s"))?;
+    let bounds = || format!("must be between {} and {}", duration::format(least), duration::format(most));
     Some(time).filter(|time| (least..=most).contains(time)).ok_or_else(|| bad(&bounds()))
 }
 

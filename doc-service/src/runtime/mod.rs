@@ -7,11 +7,12 @@
 //! - [`releases`]: the versions that run in the cluster, and the format that they share.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
 //! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: change notifications for the apps.
-//! - [`rate`]: rate limits. [`mail`]: outgoing email.
+//! - [`rate`]: rate limits. [`mail`]: outgoing email. [`duration`]: durations as users write them.
 
 pub mod announce;
 pub mod bad_settings;
 pub mod cluster_status;
+pub mod duration;
 pub mod fetch;
 pub mod health;
 pub mod log;

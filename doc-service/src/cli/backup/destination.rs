@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use object_store::{ObjectStore, ObjectStoreExt};
+use rustidocs_document::api::Timestamp;
 use rustidocs_runtime::fs::{self, File, FileExt};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 
@@ -61,8 +62,8 @@ impl<'s> Destination<'s> {
     /// Adds a full backup, and then deletes the oldest ones. An incomplete backup is an error. It is stored,
     /// but only replaces another incomplete one.
     pub(super) async fn add(&self, time_ms: u64) -> Result<(), Failure> {
-        let time = humantime::format_rfc3339_seconds(std::time::UNIX_EPOCH + Duration::from_millis(time_ms));
-        let stem = format!("{}{}", self.prefix, time.to_string().replace(['-', ':', 'Z'], ""));
+        let time = Timestamp::from_millis(time_ms).format_seconds();
+        let stem = format!("{}{}", self.prefix, time.replace(['-', ':', 'Z'], ""));
         let older = self.list().await?;
         self.prune(&older, UNFINISHED, 0).await;
         if older.iter().any(|name| name.starts_with(&stem)) {

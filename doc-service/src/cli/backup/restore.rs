@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::catalog::sharing::APPLICATIONS;
 use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_runtime::client::ClientError;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs;
-use rustidocs_runtime::time::{Duration, now_ms};
+use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
 use super::contents::{Archives, open_chain};
@@ -52,8 +53,7 @@ pub(super) async fn restore(
     if let Some(only) = only.filter(|_| contents.documents.is_empty()) {
         return Err(format!("document {only} not found in the backup").into());
     }
-    let made =
-        humantime::format_rfc3339_seconds(std::time::UNIX_EPOCH + Duration::from_millis(contents.time));
+    let made = Timestamp::from_millis(contents.time).format_seconds();
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
     let claims = Claims { identity, from: "command line".to_owned(), ..Claims::unrestricted() };
     let approval =

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::history::schema::HistoryReason;
 use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
 pub use rustidocs_editor::values::Rendering;
 use rustidocs_files::{Format, Losses};
-use rustidocs_runtime::time::{Duration, now_ms};
+use rustidocs_runtime::time::now_ms;
 use rustidocs_sheet::{InputContext, Locale};
 use serde_json::Value;
 use sha1::{Digest, Sha1};
@@ -294,9 +295,7 @@ impl CallOptions {
     /// Returns the settings for parsing and formatting numbers and dates. Dates without a year default to the
     /// current year in UTC.
     pub(super) fn input_context(&self) -> InputContext {
-        let now =
-            humantime::format_rfc3339(std::time::UNIX_EPOCH + Duration::from_millis(now_ms())).to_string();
-        InputContext { locale: self.locale, year: now.get(..4).and_then(|year| year.parse().ok()) }
+        InputContext { locale: self.locale, year: Some(Timestamp::from_millis(now_ms()).year()) }
     }
 }
 

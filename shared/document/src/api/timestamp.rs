@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use chrono::{DateTime, Timelike};
+use chrono::{DateTime, Datelike, Timelike, Utc};
 use serde::Deserialize;
 use serde_with::{DeserializeFromStr, SerializeDisplay};
 use utoipa::ToSchema;
@@ -38,14 +38,30 @@ impl Timestamp {
     pub fn as_millis(self) -> u64 {
         self.0
     }
+
+    /// Returns the year in UTC.
+    pub fn year(self) -> i32 {
+        self.date_time().year()
+    }
+
+    /// Formats the time without milliseconds, such as `2026-02-14T09:30:00Z`.
+    pub fn format_seconds(self) -> String {
+        format!("{}Z", self.date_and_clock())
+    }
+
+    fn date_and_clock(self) -> String {
+        let time = self.date_time();
+        format!("{}T{:02}:{:02}:{:02}", time.date_naive(), time.hour(), time.minute(), time.second())
+    }
+
+    fn date_time(self) -> DateTime<Utc> {
+        DateTime::from_timestamp_millis(self.0.cast_signed()).unwrap_or_default()
+    }
 }
 
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = DateTime::from_timestamp_millis(self.0.cast_signed()).unwrap_or_default();
-        let date = time.date_naive();
-        let millis = self.0 % 1_000;
-        write!(f, "{date}T{:02}:{:02}:{:02}.{millis:03}Z", time.hour(), time.minute(), time.second())
+        write!(f, "{}.{:03}Z", self.date_and_clock(), self.0 % 1_000)
     }
 }
 
@@ -131,6 +147,13 @@ mod tests {
     fn writes_utc_with_milliseconds() {
         assert_eq!(Timestamp::from_millis(1_771_061_400_007).to_string(), "2026-02-14T09:30:00.007Z");
         assert_eq!(Timestamp::from_seconds(u64::MAX).to_string(), "9999-12-31T23:59:59.999Z");
+    }
+
+    #[test]
+    fn can_omit_milliseconds() {
+        let time = Timestamp::from_millis(1_771_061_400_999);
+        assert_eq!(time.format_seconds(), "2026-02-14T09:30:00Z");
+        assert_eq!(time.year(), 2026);
     }
 
     #[test]

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::time::UNIX_EPOCH;
 
+use rustidocs_document::api::Timestamp;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{COMMENT_CHARS_MAX, Comment};
 use similar::{Algorithm, capture_diff_slices};
@@ -140,8 +140,8 @@ impl Review {
 
 /// Returns the author and time of a comment or change.
 fn byline(element: &Element) -> Comment {
-    let date = element.attribute("date").and_then(|it| humantime::parse_rfc3339_weak(it.get(..19)?).ok());
-    let time = date.and_then(|it| it.duration_since(UNIX_EPOCH).ok()).map_or(0, |it| it.as_secs() * 1000);
+    let date = element.attribute("date").and_then(|it| format!("{}Z", it.get(..19)?).parse().ok());
+    let time = date.map_or(0, Timestamp::as_millis);
     let author = Author { name: element.attribute("author"), ..Author::default() };
     Comment { author, time, imported: true, ..Comment::default() }
 }

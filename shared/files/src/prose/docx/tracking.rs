@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
-use std::time::{Duration, UNIX_EPOCH};
 
 use pulldown_cmark::{Event, Tag};
+use rustidocs_document::api::Timestamp;
 use rustidocs_editor::comments::{Comment, CommentLocation, Thread, ThreadState};
 use rustidocs_markdown::{PAGE_BREAK, parse};
 
@@ -221,7 +221,7 @@ fn locate(thread: &Thread, source: &str, offsets: &[usize]) -> Option<Range<usiz
 }
 
 fn byline(comment: &Comment) -> String {
-    let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(comment.time));
+    let time = Timestamp::from_millis(comment.time).format_seconds();
     let date =
         if (1..1 << 47).contains(&comment.time) { format!(r#" w:date="{time}""#) } else { String::new() };
     format!(r#"w:author="{}"{date}"#, escape_markup(comment.author.name.as_deref().unwrap_or("Anonymous")))
