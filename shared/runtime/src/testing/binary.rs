@@ -14,17 +14,14 @@ pub const DESKTOP: &str = "rustidocs";
 /// The path of one of our binaries, built in the same profile as the running test.
 pub fn workspace_binary(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("failed to locate the test binary");
-    // The test executable is at `target/PROFILE/deps/test-HASH`.
-    let profile =
-        test.parent().and_then(|deps| deps.parent()).expect("failed to locate the profile directory");
-    let path = profile.join(name);
     let package = match name {
         NODE => "cluster",
         SERVER => "doc-service",
         _ => "desktop-client",
     };
-    assert!(path.exists(), "{} is missing: run cargo build -p {package}", path.display());
-    path
+    // The test executable is somewhere below `target/PROFILE`. Cargo makes no promise about the depth.
+    let found = test.ancestors().map(|directory| directory.join(name)).find(|path| path.is_file());
+    found.unwrap_or_else(|| panic!("{name} is missing: run cargo build -p {package}"))
 }
 
 /// Returns the server binary specified by `RUSTIDOCS_OTHER_SERVER`, if any. It replaces redis-server, and
