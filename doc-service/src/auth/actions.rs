@@ -246,7 +246,11 @@ impl Auth {
         let role = match outcome {
             Err(AccessDenied::OutOfScope | AccessDenied::Role(_)) if action.can_override(claims) => {
                 let detail = match resource {
-                    Resource::Folder(id) => format!("{}/", self.folders.tree().await?.path(id)),
+                    Resource::Folder(id) => {
+                        let tree = self.folders.tree().await?;
+                        tree.existing(id).ok_or(AccessDenied::OutOfScope)?;
+                        format!("{}/", tree.path(id))
+                    }
                     _ => String::new(),
                 };
                 self.audit.record(claims, AuditAction::AdminAccess, document, detail).await;

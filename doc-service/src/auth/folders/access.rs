@@ -85,7 +85,7 @@ impl FolderTree {
 
     /// Returns the caller's role for a folder, or `None` if they have none or it does not exist.
     pub fn role(&self, claims: &Claims, id: &str) -> Option<AccessRole> {
-        self.get(id).filter(|folder| folder.deleted.is_none())?;
+        self.existing(id)?;
         let place = Place::Folder(id.to_owned());
         if claims.link.is_some() || claims.token.as_ref().is_some_and(|token| !token.documents.is_empty()) {
             return None;

@@ -401,10 +401,7 @@ impl FolderTree {
     /// Returns a copy of a folder, if the caller can perform an action on it.
     fn authorized(&self, claims: &Claims, action: Action, id: &str) -> Result<StoredFolder, FolderError> {
         let is_allowed = action.is_allowed_for(self.role(claims, id)) || action.can_override(claims);
-        self.get(id)
-            .filter(|folder| is_allowed && folder.deleted.is_none())
-            .cloned()
-            .ok_or_else(FolderError::no_access)
+        self.existing(id).filter(|_| is_allowed).cloned().ok_or_else(FolderError::no_access)
     }
 
     fn set_parent(&mut self, claims: &Claims, id: &str, parent: Place) -> Result<(), FolderError> {

@@ -129,6 +129,11 @@ impl FolderTree {
         self.folders.get(id).map(Arc::as_ref)
     }
 
+    /// Returns a folder, unless it has been deleted.
+    pub fn existing(&self, id: &str) -> Option<&StoredFolder> {
+        self.get(id).filter(|folder| folder.deleted.is_none())
+    }
+
     /// Returns all folders with their ids, including deleted ones.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &StoredFolder)> {
         self.folders.iter().map(|(id, folder)| (id.as_str(), folder.as_ref()))

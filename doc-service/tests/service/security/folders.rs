@@ -181,6 +181,27 @@ fn deleted_folder_returns_with_a_document_from_the_trash() {
 }
 
 #[test]
+fn administrator_has_no_access_to_a_deleted_folder() {
+    let (_stage, root) = start_fixture(&[]);
+    let admin = root.add_member("Admin", "admin");
+    let ana = root.add_member("Ana", "write");
+    let deleted = ana.create_folder("Finance", "private");
+    assert_eq!(admin.status(&format!("GET /folders/{deleted}/sharing"), NULL), 200);
+    assert_eq!(ana.status(&format!("DELETE /folders/{deleted}"), NULL), 204);
+
+    let change = json!({ "people": { &admin.id: "admin" } });
+    for folder in [deleted.as_str(), "0123456789abcdef"] {
+        let sharing = format!("/folders/{folder}/sharing");
+        for caller in [&root, &admin, &ana] {
+            assert_eq!(caller.status(&format!("GET /folders/{folder}"), NULL), 403);
+            assert_eq!(caller.status(&format!("GET {sharing}"), NULL), 403);
+            assert_eq!(caller.status(&format!("PATCH {sharing}"), change.clone()), 403);
+            assert_eq!(caller.status(&format!("POST {sharing}/previews"), json!({ "sharing": change })), 403);
+        }
+    }
+}
+
+#[test]
 fn document_that_is_created_while_its_folder_is_deleted_keeps_the_folder() {
     let (_stage, root) = start_fixture(&[]);
     let ana = root.add_member("Ana", "write");
