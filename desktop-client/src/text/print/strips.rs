@@ -302,7 +302,9 @@ impl Typesetter<'_> {
 
     /// Lays out runs on one line. Also returns their links' byte ranges and URLs.
     fn layout(&self, runs: &[FlowRun], style: ParagraphStyle) -> (pango::Layout, Vec<LinkSpan>) {
-        let (mut text, mut attributes, mut links) = (String::new(), pango::AttrList::new(), Vec::new());
+        let mut text = String::new();
+        let mut attributes = pango::AttrList::new();
+        let mut links = Vec::new();
         attributes.insert(AttrInt::new_insert_hyphens(false));
         match style {
             ParagraphStyle::Code => TagStyle::Fixed.font().into_iter().for_each(|it| attributes.insert(it)),
