@@ -55,6 +55,11 @@ fn shown(document: &SheetDocument) -> Vec<String> {
     (0..rows).map(|row| Vec::from_iter((0..cols).map(|col| text(row, col))).join("|")).collect()
 }
 
+fn read_part(file: &[u8], name: &str) -> String {
+    let mut archive = zip::ZipArchive::new(Cursor::new(file)).unwrap();
+    std::io::read_to_string(archive.by_name(name).unwrap()).unwrap()
+}
+
 fn is_live(document: &SheetDocument) -> bool {
     !document.workbook().sheets()[1].pivot_cells().is_empty()
 }
@@ -110,6 +115,42 @@ fn pivot_tables_and_their_charts_stay_live_through_xlsx() {
         });
         assert_eq!(after, before, "{settings}");
     }
+}
+
+#[test]
+fn pivot_table_gains_new_rows_after_a_round_trip_through_xlsx() {
+    for below in [json!([null, null, null]), json!(["Total", null, "=SUM(C2:C5)"])] {
+        let mut ours =
+            with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+        run(&mut ours, json!({"do": "set_values", "range": "A6", "values": [below]}));
+        let (file, losses) = to_xlsx(&ours);
+        assert!(losses.is_empty(), "{below}");
+        // Excel would count the total as a record.
+        assert!(read_part(&file, "xl/pivotCache/pivotCacheDefinition1.xml").contains(r#"ref="A1:C5""#));
+
+        let (mut again, _) = open(&file);
+        run(&mut again, json!({"do": "set_values", "range": "A6", "values": [["Wien", "tea", 100]]}));
+        assert_eq!(shown(&again).last().unwrap(), "Grand Total|120", "{below}");
+    }
+}
+
+#[test]
+fn imported_source_does_not_gain_the_rows_that_it_left_out() {
+    let mut ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+    run(&mut ours, json!({"do": "change_pivot_table", "cell": "Sheet2!A1", "source": "A1:C4"}));
+    let (again, _) = open(&to_xlsx(&ours).0);
+    assert!(is_live(&again));
+    assert_eq!(shown(&again).last().unwrap(), "Grand Total|7");
+}
+
+#[test]
+fn pivot_table_of_a_list_with_subtotals_is_exported_as_values_and_reported() {
+    let mut ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+    let rows = json!([["Subtotal", null, "=SUM(C2:C5)"], ["Wien", "tea", 100]]);
+    run(&mut ours, json!({"do": "set_values", "range": "A6", "values": rows}));
+    let (file, losses) = to_xlsx(&ours);
+    assert_eq!(losses.count(LossKind::PivotTables), 1);
+    assert_eq!(shown(&open(&file).0).last().unwrap(), "Grand Total|120");
 }
 
 #[test]

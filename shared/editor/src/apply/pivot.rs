@@ -4,6 +4,7 @@ use std::mem::discriminant;
 
 use rustidocs_calc::Values;
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
+use rustidocs_sheet::data::pivot::source::{open_ended, total_rows};
 use rustidocs_sheet::{Axis, CellRange, Position, Selection, Sheet, SheetId};
 use shared::error_code::ErrorCode;
 
@@ -101,15 +102,15 @@ fn named_source<'w>(scope: SheetScope<'w>, address: &str) -> Option<Location<'w>
 
 /// Returns the cells that a pivot table in `target` summarizes for a selection, starting with their header.
 ///
-/// Several selected rows are taken as they are. Otherwise, the source is the whole list without its totals.
-/// If that is not a table and has nothing below it, the source is open-ended, so that it gains new rows.
+/// Several selected rows are taken as they are. Otherwise, the source is the whole list. If that is not a
+/// table and has nothing but totals below it, the source is open-ended, so that it gains new rows.
 fn source_range(
     scope: SheetScope<'_>,
     values: &Values,
     selection: Selection,
     target: Option<&(SheetId, Position)>,
 ) -> Result<CellRange, CommandRejection> {
-    let SheetScope { workbook, sheet } = scope;
+    let sheet = scope.sheet;
     let selected = selection.range();
     let own_cell = target.filter(|(id, _)| id == sheet.id()).map(|(_, at)| *at);
     let includes_target = |range: CellRange| own_cell.is_some_and(|at| range.contains((at.row, at.col)));
@@ -123,21 +124,13 @@ fn source_range(
         }
         None => {
             let region = values.region(sheet, &selection).ok_or(CommandRejection::NoTable)?.range;
-            let mut list = workbook.without_totals(sheet, region);
-            if list == region {
-                list = workbook.without_totals(sheet, extend_over_blank_rows(sheet, values, list));
-            }
+            let mut list = extend_over_blank_rows(sheet, values, region);
             if selected.cols() > 1 && selected.cols() < sheet.cols().len() {
                 list = CellRange { first_col: selected.first_col, last_col: selected.last_col, ..list };
             }
-            let below = CellRange { first_row: list.last_row + 1, last_row: Axis::Row.count() - 1, ..list };
             let filled = sheet.cells().map(|(key, _)| key).chain(values.cells(sheet.id()));
-            let is_last = !filled.filter_map(|key| sheet.position(key)).any(|at| below.contains(at));
-            if is_last && !includes_target(below) {
-                CellRange { last_row: below.last_row, ..list }
-            } else {
-                list
-            }
+            open_ended(sheet, list, filled.filter_map(|key| sheet.locate(key)).chain(own_cell))
+                .unwrap_or(list)
         }
     };
     if includes_target(range) {
@@ -147,7 +140,7 @@ fn source_range(
 }
 
 /// Extends a list over single blank rows, as long as more records follow. A record has the same types of
-/// values as the one before the blank row, which tells it from a note or the header of another list.
+/// values as the last one before it, which tells it from a note or the header of another list.
 fn extend_over_blank_rows(sheet: &Sheet, values: &Values, mut list: CellRange) -> CellRange {
     let cols = list.first_col..=list.last_col;
     let types = |row: usize| {
@@ -155,12 +148,14 @@ fn extend_over_blank_rows(sheet: &Sheet, values: &Values, mut list: CellRange) -
         Vec::from_iter(cols.clone().map(value))
     };
     let is_filled = |row: &usize| cols.clone().any(|col| sheet.cell_at(*row, col).is_some());
+    let totals = total_rows(sheet, CellRange { last_row: Axis::Row.count() - 1, ..list });
     loop {
         let next = list.last_row + 2;
         let Some(last_row) = (next..).take_while(is_filled).last() else { return list };
         // This could be a label and its value.
         let is_pair = last_row == next && list.cols() <= 2;
-        if is_pair || types(next) != types(list.last_row) || types(next) == types(list.first_row) {
+        let last_record = (list.first_row..=list.last_row).rfind(|row| !totals.contains(row));
+        if is_pair || Some(types(next)) != last_record.map(types) || types(next) == types(list.first_row) {
             return list;
         }
         list.last_row = last_row;

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use rustidocs_calc::{CalcValue, Values};
+use rustidocs_sheet::data::pivot::source::total_rows;
 use rustidocs_sheet::data::pivot::{Aggregate, DateGroup, Field, ItemFilter, MONTH_LABELS};
 use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::grid::address::column_name;
@@ -115,8 +116,10 @@ impl PivotSource<'_> {
 
     fn sorted_items(&self, col: usize, by: Option<DateGroup>) -> Vec<CalcValue> {
         let last_row = self.range.last_row.min(self.values.used_extent(self.sheet).row.saturating_sub(1));
+        let totals = total_rows(self.sheet, self.range);
+        let records = (self.range.first_row + 1..=last_row).filter(|row| !totals.contains(row));
         let mut distinct = HashMap::new();
-        for key in (self.range.first_row + 1..=last_row).filter_map(|row| self.sheet.key_at(row, col)) {
+        for key in records.filter_map(|row| self.sheet.key_at(row, col)) {
             let item = match (self.values.cell_value(self.sheet, key), by) {
                 (CalcValue::Number(serial), Some(period)) => match period.item(serial) {
                     Some(Cell::Number(number)) => CalcValue::Number(number),

@@ -1,10 +1,12 @@
 //! Pivot tables, from commands to displayed cells.
 //!
 //! [`commands`] has examples, and [`oracle`] compares random pivot tables with a naive calculation.
+//! [`totals`] covers lists that have totals of their own.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod commands;
 mod oracle;
+mod totals;
 
 use std::sync::Arc;
 

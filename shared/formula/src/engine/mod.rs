@@ -153,6 +153,7 @@ impl Engine {
         self.invalidate(at);
         let cell = self.formulas.remove(&at)?;
         let column = self.grid.column_mut(at);
+        column.formulas.remove(&at.row);
         column.pending.remove(&at.row);
         column.subtotals.remove(&at.row);
         self.what_if.remove(&at);
@@ -163,6 +164,7 @@ impl Engine {
         // A formula's cell is never empty, so that no array spills into it.
         self.grid.set(at, Error::NOT_AVAILABLE.into());
         let column = self.grid.column_mut(at);
+        column.formulas.insert(at.row);
         column.pending.insert(at.row);
         if formula.is_subtotal {
             column.subtotals.insert(at.row);

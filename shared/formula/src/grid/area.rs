@@ -47,6 +47,16 @@ impl Area {
         }
     }
 
+    /// Returns the rectangle without its sheet.
+    pub(crate) fn range(self) -> CellRange {
+        CellRange {
+            first_row: self.top as usize,
+            first_col: self.left as usize,
+            last_row: self.bottom as usize,
+            last_col: self.right as usize,
+        }
+    }
+
     /// Returns the area between two rows and two columns in any order, or `None` if it leaves the sheet.
     pub(crate) fn between(sheet: u32, rows: [i64; 2], cols: [i64; 2]) -> Option<Area> {
         let bounds = |[one, other]: [i64; 2], count: usize| {

@@ -26,6 +26,8 @@ type Page = Node<Option<Box<Block>>>;
 /// The values of a column, including the latest results of its formulas.
 #[derive(Default)]
 pub(crate) struct Column {
+    /// The rows with a formula.
+    pub(crate) formulas: BTreeSet<u32>,
     /// The rows whose formulas have no current result.
     pub(crate) pending: BTreeSet<u32>,
     /// The rows with a formula that `SUBTOTAL` skips.
@@ -84,7 +86,7 @@ impl Column {
         }
         self.trim_used_rows();
 
-        for rows in [&mut self.pending, &mut self.subtotals] {
+        for rows in [&mut self.formulas, &mut self.pending, &mut self.subtotals] {
             *rows = rows.iter().filter_map(|row| shift.row(*row)).collect();
         }
         self.failures =

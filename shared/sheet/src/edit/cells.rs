@@ -388,12 +388,7 @@ impl SheetDocument {
         let here = self.sheet(sheet)?;
         let (new, replaced): (BTreeSet<Position>, _) =
             contents.iter().map(|(at, _)| *at).partition(|at| here.cell_at(at.row, at.col).is_none());
-        let formulas = contents.iter().filter(|(_, input)| matches!(input, CellInput::Formula(_)));
-        let last_formula = formulas.map(|(at, _)| *at).max();
         self.write_contents(edit, sheet, contents)?;
-        if let Some(at) = last_formula {
-            self.exclude_total_from_pivot_tables(edit, sheet, at)?;
-        }
         self.extend_totals(edit, sheet, &new, &replaced)
     }
 

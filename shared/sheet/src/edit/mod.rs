@@ -16,7 +16,6 @@
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
 //! - `relative`: keeps running totals correct when rows are sorted concurrently.
 //! - `clipboard`: copy and paste, including from other apps. `cut_paste`: pastes cut cells.
-//! - `pivot_sources`: keeps a new total out of pivot tables.
 //! - `import`: imports a file into a new document.
 //! - `restore`: restores a version. `revert`: reverts one author's edits.
 
@@ -39,7 +38,6 @@ mod merges;
 mod names;
 mod notes;
 mod outline;
-mod pivot_sources;
 mod relative;
 mod reorder;
 mod replace;

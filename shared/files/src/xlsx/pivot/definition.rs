@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use rustidocs_sheet::data::pivot::source::open_ended;
 use rustidocs_sheet::data::pivot::{
     DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, PivotTotals, Summarizing,
 };
@@ -33,7 +34,15 @@ pub(in crate::xlsx) struct FilePivotTable {
     pub(super) range: CellRange,
     /// The first cell with a result.
     pub(super) first_result: Position,
-    pub(super) formula: String,
+    table: PivotTable,
+    /// The name of the sheet with its data, and those cells.
+    source: (String, CellRange),
+}
+
+impl FilePivotTable {
+    pub(super) fn formula(&self) -> String {
+        self.table.formula(&self.source.0, self.source.1)
+    }
 }
 
 /// A definition, and the parts that it refers to.
@@ -78,7 +87,26 @@ pub(in crate::xlsx) fn read_definitions(
             }
         }
     }
+    extend_sources(&mut found, book);
     Ok(found)
+}
+
+/// Makes each source that is a whole list open-ended, as it would be in a new pivot table. In a file, a
+/// source always has a last row.
+fn extend_sources(pivots: &mut [FilePivotTable], book: &ImportedWorkbook) {
+    let places = Vec::from_iter(pivots.iter().map(|pivot| (pivot.sheet, pivot.range)));
+    for (name, source) in pivots.iter_mut().map(|pivot| &mut pivot.source) {
+        let Some(index) = book.sheets.iter().position(|sheet| sheet.name == *name) else { continue };
+        let sheet = &book.sheets[index];
+        let extended =
+            open_ended(sheet, *source, sheet.cells.iter().chain(&sheet.spilled).map(|cell| cell.at));
+        // A table grows without this, and a file need not have the cells of a pivot table.
+        let tables = sheet.tables.iter().map(|table| table.range);
+        let mut obstacles = tables.chain(places.iter().filter(|place| place.0 == index).map(|place| place.1));
+        if let Some(extended) = extended.filter(|extended| !obstacles.any(|range| range.overlaps(extended))) {
+            *source = extended;
+        }
+    }
 }
 
 fn read_root(package: &mut Package<'_>, part: &str, name: &str) -> Result<Option<Element>, FileError> {
@@ -166,8 +194,8 @@ impl<'a> Reader<'a> {
             row: range.first_row.checked_add(number(&location.start, "firstDataRow")?)?,
             col: range.first_col.checked_add(number(&location.start, "firstDataCol")?)?,
         };
-        let formula = table.formula(&self.source.0.name, self.source.1);
-        Some(FilePivotTable { sheet, range, first_result, formula })
+        let source = (self.source.0.name.clone(), self.source.1);
+        Some(FilePivotTable { sheet, range, first_result, table, source })
     }
 
     /// Returns the indexes of an axis's fields, up to the first one whose items are all collapsed.

@@ -10,6 +10,7 @@ use rust_xlsxwriter::{PivotTableValueField, Worksheet};
 use rustidocs_calc::view::pivot::PivotLine;
 use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::chart::ChartSeries;
+use rustidocs_sheet::data::pivot::source::total_rows;
 use rustidocs_sheet::data::pivot::{Field, Grouping, PivotTable};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
@@ -170,6 +171,20 @@ fn fix_chart_ranges(book: &mut ImportedWorkbook, workbook: &Workbook, values: &V
     }
 }
 
+/// Returns a source up to its last record, or `None` if it has subtotals, which Excel would count as records.
+fn records_only(sheet: &Sheet, source: CellRange, values: &Values) -> Option<CellRange> {
+    let totals = total_rows(sheet, source);
+    let has_value = |row: usize, col: usize| {
+        sheet.key_at(row, col).is_some_and(|key| values.cell_value(sheet, key) != CalcValue::Nothing)
+    };
+    let is_record = |row: &usize| {
+        !totals.contains(row) && (source.first_col..=source.last_col).any(|col| has_value(*row, col))
+    };
+    let last_used = source.last_row.min(values.used_extent(sheet).row.saturating_sub(1));
+    let last_row = (source.first_row + 1..=last_used).rfind(is_record).unwrap_or(source.first_row + 1);
+    totals.range(..=last_row).next().is_none().then_some(CellRange { last_row, ..source })
+}
+
 fn is_plain_text(text: &str) -> bool {
     text.len() <= TEXT_BYTES_MAX && !text.contains(char::is_control)
 }
@@ -190,9 +205,8 @@ impl Definition {
     ) -> Option<Definition> {
         let sheet = &workbook.sheets()[index];
         let placed = workbook.pivot_table(sheet, range.top_left()).filter(|_| range.cell_count() > 1)?;
-        let (data, mut source) = placed.source?;
-        source.last_row =
-            source.last_row.min(values.used_extent(data).row.saturating_sub(1)).max(source.first_row + 1);
+        let (data, source) = placed.source?;
+        let source = records_only(data, source, values)?;
         let mut table = placed.table;
         table.filters.retain(|filter| !filter.settings.exclude || !filter.settings.items.is_empty());
 

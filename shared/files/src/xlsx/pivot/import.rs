@@ -82,9 +82,7 @@ fn enter_formula(book: &mut ImportedWorkbook, pivot: &FilePivotTable) {
     sheet.merges.retain(|merge| !merge.overlaps(&pivot.range));
     let at = pivot.range.top_left();
     let index = sheet.cells.partition_point(|cell| cell.at < at);
-    sheet
-        .cells
-        .insert(index, ImportedCell { at, value: CellInput::Nothing, formula: Some(pivot.formula.clone()) });
+    sheet.cells.insert(index, ImportedCell { at, value: CellInput::Nothing, formula: Some(pivot.formula()) });
 }
 
 /// Returns the references to pivot tables that depend on their layout, each with the index of its sheet.

@@ -4,12 +4,14 @@
 //! - `axis`: the groups and totals along one side of the result.
 //! - `report`: the layout of the result.
 //! - `pivot_table`: `PIVOTTABLE`, which lays out the same report differently. `pivot_data`: `GETPIVOTDATA`.
+//! - `source_totals`: the rows of a list that `PIVOTTABLE` leaves out.
 
 mod axis;
 mod measures;
 mod pivot_data;
 mod pivot_table;
 mod report;
+mod source_totals;
 
 use super::definition::{Function, MANY, array, scalar};
 use crate::eval::{Call, Outcome};

@@ -2,6 +2,7 @@
 //!
 //! It groups and summarizes records as `PIVOTBY` does. Its cells are where Excel's tabular layout has them.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -18,6 +19,7 @@ use shared::limits::PIVOT_CELLS_MAX;
 use super::axis::{Arrangement, Axis, SortKey};
 use super::measures::{Measure, Measures};
 use super::report::{Headers, RelativeTo, Report};
+use super::source_totals::source_totals;
 use crate::engine::Engine;
 use crate::eval::{Call, Operand, OperandArray, Outcome};
 use crate::functions;
@@ -39,6 +41,8 @@ struct Source {
     columns: HashMap<usize, Arc<Array>>,
     /// The number of rows, up to the first of the empty ones at the end.
     rows: usize,
+    /// The rows that are totals of the source itself.
+    totals: BTreeSet<usize>,
 }
 
 /// A pivot table whose records have been grouped.
@@ -155,7 +159,8 @@ pub fn is_pivot_item(item: &str, value: &Value) -> bool {
 
 impl Source {
     fn read(engine: &mut Engine, area: Area, table: &PivotTable) -> Outcome<Source> {
-        let mut source = Source { columns: HashMap::default(), rows: 1 };
+        let totals = source_totals(engine, area)?;
+        let mut source = Source { columns: HashMap::default(), rows: 1, totals };
         for col in table.cols() {
             let cells = Area { left: col as u32, right: col as u32, ..area };
             let column = engine.array(&Operand::Reference(cells))?;
@@ -182,12 +187,13 @@ impl Source {
         }
     }
 
-    /// Returns the rows that pass the filters, unless all of the fields that they would show are blank.
+    /// Returns the records that pass the filters, unless all of the fields that they would show are blank.
     fn records(&self, engine: &mut Engine, table: &PivotTable) -> Outcome<Vec<usize>> {
         engine.frame.charge(self.rows * (table.cols().count() + table.filters.len() * STEPS_PER_READ))?;
         let shown = Vec::from_iter(table.cols().take(table.cols().count() - table.filters.len()));
         let has_values = |row: &usize| shown.iter().any(|col| !self.value(*row, *col).is_blank());
-        let mut records = Vec::from_iter((1..self.rows).filter(has_values));
+        let mut records =
+            Vec::from_iter((1..self.rows).filter(|row| !self.totals.contains(row)).filter(has_values));
 
         for Field { col, settings: ItemFilter { items, exclude, by } } in &table.filters {
             let listed: HashSet<Key> = items.iter().flat_map(|item| keys(item)).collect();

@@ -1,8 +1,9 @@
 //! The definition of a pivot table (`docs/decisions/pivot-tables.md`).
 //!
 //! A pivot table is a `PIVOTTABLE` formula, which spills its result. [`syntax`] reads and writes the formula,
-//! and `rustidocs_formula` calculates it.
+//! and `rustidocs_formula` calculates it. [`source`] finds the rows of its data that are not records.
 
+pub mod source;
 pub mod syntax;
 
 use chrono::Datelike;

@@ -1,0 +1,182 @@
+//! A pivot table counts every record of its list, and none of the list's own totals.
+
+use rustidocs_editor::pivot::PivotForm;
+use rustidocs_editor::reference::SheetScope;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::{cases, test_seed};
+use rustidocs_sheet::Position;
+use serde_json::{Value, json};
+
+use crate::Book;
+
+const STEPS_PER_STORY: usize = 12;
+
+/// Returns a list whose amounts in `C2:C5` add up to 4,321.
+fn sales() -> Book {
+    Book::with_rows(json!([
+        ["Shop", "Item", "Sold"],
+        ["Oslo", "tea", 1],
+        ["Bern", "jam", 20],
+        ["Oslo", "jam", 300],
+        ["Rome", "tea", 4000],
+    ]))
+}
+
+fn insert_pivot_table(book: &mut Book) {
+    let rows = json!([{"column": "Shop"}]);
+    book.run(
+        json!({"do": "insert_pivot_table", "range": "A1", "rows": rows, "values": [{"column": "Sold"}]}),
+    );
+}
+
+fn set_values(cell: &str, rows: &Value) -> Value {
+    json!({"do": "set_values", "sheet": "Sheet1", "range": cell, "values": rows})
+}
+
+fn grand_total(book: &Book) -> u64 {
+    let shown = book.shown();
+    let amount = shown.last().unwrap().strip_prefix("Grand Total|");
+    amount.and_then(|amount| amount.parse().ok()).unwrap_or_else(|| panic!("{shown:?}"))
+}
+
+/// Checks the grand total after rows are added below [`sales`], both before and after the pivot table is.
+#[track_caller]
+fn assert_grand_total(rows: &Value, expected: u64) {
+    let mut rows_first = sales();
+    rows_first.run(set_values("A6", rows));
+    insert_pivot_table(&mut rows_first);
+
+    let mut pivot_table_first = sales();
+    insert_pivot_table(&mut pivot_table_first);
+    pivot_table_first.run(set_values("A6", rows));
+    assert_eq!([grand_total(&rows_first), grand_total(&pivot_table_first)], [expected; 2], "{rows}");
+}
+
+#[test]
+fn totals_and_rows_that_are_calculated_from_them_are_left_out() {
+    for rows in [
+        json!([[null, null, "=SUM(C2:C5)"]]),
+        json!([["All", "items", "=C2+C3+C4+C5"]]),
+        json!([[], [], ["Sum", null, "=SUM(C2:C7)"]]),
+        json!([["Sum", null, "=SUM(C2:C5)"], ["Average", null, "=AVERAGE(C2:C5)"]]),
+        json!([["Net", null, "=SUM(C2:C5)"], ["Tax", null, "=C6*0.2"], ["Gross", null, "=C6+C7"]]),
+        json!([["Sum", null, "=SUBTOTAL(9,C2:C5)"], ["All", null, "=SUBTOTAL(9,C2:C6)"]]),
+        json!([["Rome Total", 2026, "=SUBTOTAL(9,C5:C5)"]]),
+    ] {
+        assert_grand_total(&rows, 4321);
+    }
+}
+
+#[test]
+fn records_below_subtotals_are_counted() {
+    let section = |first_row: usize, amount: u64| {
+        let subtotal = format!("=SUM(C{first_row}:C{})", first_row + 1);
+        [json!(["Wien", "tea", amount]), json!(["Wien", "jam", amount]), json!([null, null, subtotal])]
+    };
+    let subtotal = json!([null, null, "=SUM(C2:C5)"]);
+    let adjacent = [&[subtotal.clone()][..], &section(7, 10_000), &section(10, 100_000)].concat();
+    assert_grand_total(&adjacent.into(), 224_321);
+
+    let after_blank_row = [&[subtotal, json!([])][..], &section(8, 10_000)].concat();
+    assert_grand_total(&after_blank_row.into(), 24_321);
+}
+
+#[test]
+fn records_with_formulas_are_counted() {
+    for (rows, amount) in [
+        (json!([["Bern", "tea", "=C4+C5"]]), 4300),
+        (json!([["Bern", "tea", "=AVERAGE(C4:C5)"], ["Wien", "tea", 50_000]]), 52_150),
+        (json!([["Bern", "tea", "=C2"]]), 1),
+        (json!([["Bonus", 2026, "=SUM(C2:C5)*2"]]), 8642),
+        (json!([["Bern", "tea", "=MAX(C2:C5)"], ["Bern", "tea", "=MAX(C3:C6)"]]), 8000),
+        (json!([["Total Wines", "tea", 7]]), 7),
+    ] {
+        assert_grand_total(&rows, 4321 + amount);
+    }
+}
+
+#[test]
+fn running_sum_of_earlier_records_is_not_a_total() {
+    let row = |row: usize| json!(["Oslo", "tea", "=2*5", format!("=SUM(C$1:C{})", row - 1)]);
+    let mut book =
+        Book::with_rows(json!([["Shop", "Item", "Sold", "Before"], row(2), row(3), row(4), row(5)]));
+    insert_pivot_table(&mut book);
+    assert_eq!(grand_total(&book), 40);
+}
+
+#[test]
+fn total_of_a_column_that_is_not_shown_is_left_out() {
+    let mut book = sales();
+    let count = json!({"column": "Shop", "function": "count"});
+    let filter = json!({"column": "Shop", "items": [], "exclude": true});
+    let rows = json!([{"column": "Item"}]);
+    book.run(json!({"do": "insert_pivot_table", "range": "A1", "rows": rows, "values": [count], "filters": [filter]}));
+    book.run(set_values("A6", &json!([["Sum"]])));
+    book.run(set_values("C6", &json!([["=SUM(C2:C5)"]])));
+    assert_eq!(grand_total(&book), 4);
+
+    let scope = SheetScope::new(book.workbook(), "Sheet2").unwrap();
+    let form = PivotForm::new(scope, &book.values(), Position::default()).unwrap();
+    assert_eq!(Vec::from_iter(form.items[0].0.iter().map(|item| &item.label)), ["Bern", "Oslo", "Rome"]);
+}
+
+/// A row below the header, as its author meant it.
+#[derive(Debug, Clone, Copy)]
+enum Row {
+    Record(u64),
+    Total,
+    Blank,
+}
+
+/// Returns the commands that add, replace, clear or delete a random row, and applies them to the model.
+fn random_edit(rng: &mut Rng, rows: &mut Vec<Row>) -> Vec<Value> {
+    // The first two records stay, so that every total has something to add up.
+    let index = 2 + rng.below(rows.len() as u64 - 1) as usize;
+    let cell = format!("A{}", index + 2);
+    let row_command = |name: &str| json!({"do": name, "sheet": "Sheet1", "range": cell, "axis": "rows"});
+    let row =
+        [Row::Record(1 + rng.below(999)), Row::Record(1), Row::Total, Row::Blank][rng.below(4) as usize];
+    let write = match row {
+        Row::Record(amount) => set_values(&cell, &json!([["Wien", "tea", amount]])),
+        Row::Total => set_values(&cell, &json!([["Sum", "", format!("=SUBTOTAL(9,C2:C{})", index + 1)]])),
+        Row::Blank => json!({"do": "clear", "sheet": "Sheet1", "range": format!("{cell}:C{}", index + 2)}),
+    };
+    match rng.below(4) {
+        _ if index == rows.len() => {
+            rows.push(row);
+            vec![write]
+        }
+        0 => {
+            rows.remove(index);
+            vec![row_command("delete")]
+        }
+        1 => {
+            rows.insert(index, row);
+            vec![row_command("insert"), write]
+        }
+        _ => {
+            rows[index] = row;
+            vec![write]
+        }
+    }
+}
+
+#[test]
+fn grand_total_is_the_sum_of_the_records_as_totals_come_and_go() {
+    let mut rng = Rng::from_seed(test_seed());
+    for _ in 0..cases(20, 500) {
+        let mut book = sales();
+        insert_pivot_table(&mut book);
+        let mut rows = Vec::from([1, 20, 300, 4000].map(Row::Record));
+        let mut story = Vec::new();
+        for _ in 0..STEPS_PER_STORY {
+            for command in random_edit(&mut rng, &mut rows) {
+                story.push(command.to_string());
+                book.run(command);
+            }
+            let amounts = rows.iter().map(|row| if let Row::Record(amount) = row { *amount } else { 0 });
+            assert_eq!(grand_total(&book), amounts.sum::<u64>(), "{}", story.join("\n"));
+        }
+        assert_eq!(book.replica().shown(), book.shown(), "{}", story.join("\n"));
+    }
+}
