@@ -194,10 +194,7 @@ function write(name, content) {
   writeFileSync(path, content)
 }
 
-/**
- * Returns the entry script's dependencies, then the text editor's scripts. The browser preloads them while
- * the app requests the document's kind. The spreadsheet editor is much smaller, and is loaded on demand.
- */
+/** Returns the entry script's dependencies, which the browser preloads. Each editor is loaded on demand. */
 function neededScripts() {
   const found = new Set()
   const add = path => {
@@ -208,10 +205,6 @@ function neededScripts() {
     }
   }
   add(`dist/${named('.js')}`)
-  for (const path of Object.keys(metafile.outputs).filter(path => /^dist\/text-/.test(path))) {
-    found.add(path)
-    add(path)
-  }
   return [...found].map(path => basename(path))
 }
 

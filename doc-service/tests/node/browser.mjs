@@ -288,7 +288,7 @@ const requests = {
     await page.close()
   },
 
-  /** Returns the bytes transferred on the first visit to a document. */
+  /** Returns the bytes transferred on the first visit to a document or a spreadsheet. */
   async firstLoad ({ document }) {
     const page = await person('Cleo')
     const network = await page.context().newCDPSession(page)
@@ -296,7 +296,7 @@ const requests = {
     network.on('Network.loadingFinished', ({ encodedDataLength }) => { bytes += encodedDataLength })
     await network.send('Network.enable')
     await page.goto(`/d/${document}`)
-    await editor(page).waitFor()
+    await editor(page).or(page.getByRole('grid')).waitFor()
     await saved(page)
     await page.context().close()
     return bytes

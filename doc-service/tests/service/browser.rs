@@ -19,6 +19,13 @@ fn single_node() -> ServiceFixture {
     ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &[])
 }
 
+#[track_caller]
+fn assert_first_load_is_small(visited: &str, bytes: &Value) {
+    let bytes = bytes.as_u64().unwrap();
+    println!("the first visit to {visited} transfers {bytes} bytes");
+    assert!(bytes <= FIRST_LOAD_BYTES_MAX, "the first visit to {visited} transfers {bytes} bytes");
+}
+
 /// Creates a document, then enough newer documents to push it off the list. The newer documents are created
 /// by copying keys on the node, which is much faster than making a thousand requests.
 fn create_document_beyond_list_limit(stage: &ServiceFixture, title: &str) {
@@ -73,14 +80,15 @@ fn users_can_collaborate_on_a_document_in_the_browser() {
     ask("copyAddress", json!({}));
     let replaced = ask("replace", json!({ "words": "paint", "by": "colour" }));
     assert!(replaced.as_str().unwrap().contains("Buy *colour*"), "{replaced}");
-    let bytes = ask("firstLoad", json!({ "document": id })).as_u64().unwrap();
-    println!("the first visit transfers {bytes} bytes");
-    assert!(bytes <= FIRST_LOAD_BYTES_MAX, "the first visit transfers {bytes} bytes");
+    assert_first_load_is_small("a document", &ask("firstLoad", json!({ "document": id })));
     ask("renameAndDelete", json!({}));
     ask("keepNothing", json!({}));
     ask("spanish", json!({}));
     create_document_beyond_list_limit(&stage, "Old résumé");
     ask("findOld", json!({}));
+    let spreadsheet = json!({ "kind": "sheet", "id": "budget", "content": "1,=A1*2\n" });
+    assert_eq!(request(&stage.service, "POST", "/documents", Some(spreadsheet)).status, 201);
+    assert_first_load_is_small("a spreadsheet", &ask("firstLoad", json!({ "document": "budget" })));
     assert_eq!(ask("faults", json!({})), json!([]));
 }
 
