@@ -47,7 +47,7 @@ impl Engine {
     /// Handles an update stating that a node owns slots in a higher epoch than the one recorded locally, or
     /// that the sender owns them in the same epoch.
     pub(super) fn handle_claim_update(&mut self, sender: NodeId, claim: &Claim) {
-        if claim.node == self.topology.my_id() {
+        if claim.node == self.topology.my_id() || self.is_rival_without_term(claim) {
             return;
         }
         let Some(member) = self.topology.member_mut(claim.node) else { return };
@@ -70,6 +70,14 @@ impl Engine {
             self.handle_dropped_claims(claim.node, &claim.slots);
         }
         self.handle_slots_lost(claim.config_epoch, outcome.lost);
+    }
+
+    /// True if a claim names a new primary for this node's own shard, but not its term. A sender that has
+    /// just restarted does not know the terms of its peers. Within a shard, slots only move with an election,
+    /// so accepting the claim would leave this node, or the primary that it follows, without any.
+    fn is_rival_without_term(&self, claim: &Claim) -> bool {
+        let me = self.topology.me();
+        claim.shard == me.shard && me.primary != Some(claim.node) && claim.term == Epoch::default()
     }
 
     /// Handles the loss of slots to another node in the given epoch. For a released slot, that epoch may be

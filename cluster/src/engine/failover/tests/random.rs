@@ -242,3 +242,21 @@ fn concurrent_elections_in_two_shards_do_not_livelock() {
         [(0, Stall, 2_521), (7, Silence, 141), (4, Silence, 2_321), (0, Crash, 1_281), (2, Crash, 941)];
     assert_survives(1, 10_504_511_811_744_227_602, &disruptions);
 }
+
+/// Regression test: a voter that had just restarted told a replaced primary about its successor, but did not
+/// know the successor's term. The old primary gave up its slots without becoming a replica.
+#[test]
+fn replaced_primary_ignores_an_update_that_lacks_the_new_term() {
+    use Disruption::{Block, Calm, Crash, Silence};
+    let disruptions = [
+        (0, Crash, 1_241),
+        (3, Crash, 2_281),
+        (2, Silence, 2_761),
+        (1, Crash, 321),
+        (0, Block(5), 2_761),
+        (0, Crash, 2_501),
+        (0, Calm, 0),
+        (3, Crash, 0),
+    ];
+    assert_survives(2, 1_248_043_415_146_690_212, &disruptions);
+}
