@@ -427,6 +427,7 @@ fn deletes_whole_cells_or_rows(rows: &[DiffRow<'_>]) -> bool {
     }) && rows.array_windows().all(|[above, row]| {
         row.whole.status() != Deleted
             || above.whole.status() != Kept
+            || above.whole.after() == RESCUE_ROW
             || above.statuses() == fates
             || above.has_same_cells(fates.iter().filter(|it| **it != Inserted).count())
     })

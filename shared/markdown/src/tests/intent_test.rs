@@ -493,6 +493,8 @@ fn concurrent_repairs_converge() {
         [at(65, "moveRowDown", ""), at(77, "deleteRow", ""), at(11, "columnRight", " w21")],
         [at(51, "columnLeft", " w00"), at(77, "rowAbove", " w20"), at(86, "deleteRow", "")],
         [at(97, "moveRowUp", ""), at(91, "columnRight", " w20"), at(77, "moveRowUp", "")],
+        [at(97, "columnRight", " w00"), at(91, "moveRowUp", ""), at(57, "deleteRow", "")],
+        [at(97, "columnRight", " w00"), at(57, "deleteRow", ""), at(51, "moveRowDown", "")],
     ];
     check_all(&rounds.map(|[online, offline @ ..]| Round {
         text: TABLE,

@@ -94,7 +94,8 @@ function deletesWholeParts(rows: Row[]): boolean {
     cell.fate !== 'deleted' || (cell.isDeletedWhole && (left?.fate !== 'kept' || left.chars.at(-1)!.fate !== 'deleted'))
   return rows.every(({ fate, fates, cells }, index) => {
     const above = rows[index - 1]
-    if (fate === 'deleted') return above?.fate !== 'kept' || above.fates === rows[0]!.fates || above.keepsCells(columns)
+    if (fate === 'deleted')
+      return above?.fate !== 'kept' || above.after === RESCUE_ROW || above.fates === rows[0]!.fates || above.keepsCells(columns)
     return fate !== 'kept' || fates !== rows[0]!.fates || cells.every((cell, column) => isClean(cells[column - 1], cell))
   })
 }
