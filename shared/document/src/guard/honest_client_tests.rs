@@ -169,11 +169,8 @@ proptest! {
             perform(&mut people, who, what);
         }
         let mut sent: Vec<Vec<u8>> = people.iter().flat_map(|person| person.outbox.lock().clone()).collect();
-        // yrs can leave an update pending if they arrive out of order, so the reference gets whole states.
-        let reference = HonestClient::new(50);
-        for person in &people {
-            reference.sync_from(person);
-        }
+        let bare = HonestClient::new(50);
+        let all_updates = sent.clone();
         let (mut strict, mut lenient) = (Document::new(DocumentKind::Text, 51), Document::new(DocumentKind::Text, 52));
         // From now on, the revision is updated with each edit instead of being computed.
         prop_assert_eq!(strict.revision(), lenient.revision());
@@ -183,6 +180,7 @@ proptest! {
                 break;
             }
             let update = sent.remove(turn.index(sent.len()));
+            bare.receive(&update);
             let applied = lenient.apply(&update);
             prop_assert!(matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Known | ApplyOutcome::Waits)), "{applied:?}");
             // An unpublished update with missing dependencies is dropped, so its author resends it.
@@ -201,13 +199,21 @@ proptest! {
             again.retain(|update| strict.accept(update) == Ok(ApplyOutcome::Waits));
             prop_assert!(again.len() < before, "nothing should be pending once all updates have arrived");
         }
+        // yrs can leave an update pending although its dependencies have arrived, until it is sent again.
+        for _ in 0..all_updates.len() {
+            if bare.doc.transact().has_missing_updates() {
+                for update in &all_updates {
+                    bare.receive(update);
+                }
+            }
+        }
         for document in [&strict, &lenient] {
             prop_assert_eq!(
                 document.pending_updates().count(),
                 0,
                 "nothing should be pending once all updates have arrived"
             );
-            prop_assert_eq!(text::content_text(document).unwrap(), reference.read());
+            prop_assert_eq!(text::content_text(document).unwrap(), bare.read());
             let snapshot = document.snapshot().unwrap();
             let loaded = Document::load(DocumentKind::Text, 53, &snapshot).unwrap();
             prop_assert_eq!(document.revision(), loaded.revision());
@@ -215,7 +221,7 @@ proptest! {
             late.revision().unwrap();
             late.apply(&snapshot).unwrap();
             prop_assert_eq!(late.revision(), loaded.revision(), "content that arrives deleted should count");
-            prop_assert_eq!(text::content_text(&loaded).unwrap(), reference.read());
+            prop_assert_eq!(text::content_text(&loaded).unwrap(), bare.read());
             prop_assert_eq!(text::plain_text(&loaded).unwrap(), text::plain_text(document).unwrap());
         }
     }
