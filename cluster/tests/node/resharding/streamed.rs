@@ -344,7 +344,11 @@ fn rebalance(cluster: &Cluster, more: &[&str]) -> (bool, String) {
 
 /// Number of slots each node owns, according to the first node.
 fn slot_counts(cluster: &Cluster) -> Vec<i64> {
-    let slots = cluster.node(0).connect().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
+    slot_counts_seen_by(cluster, cluster.node(0))
+}
+
+fn slot_counts_seen_by(cluster: &Cluster, observer: &TestNode) -> Vec<i64> {
+    let slots = observer.connect().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
     let of = |node: &TestNode| {
         let mine = slots.iter().filter_map(|range| match range.elements()? {
             [from, to, owner, ..] if owner.elements()?[1].as_int() == Some(i64::from(node.port())) => {
@@ -421,10 +425,12 @@ fn interrupted_rebalance_keeps_its_progress() {
     let output = run.log();
     cluster.node(new).process().unwrap().resume();
     cluster.wait_until_healthy();
-    let over = |node: usize| {
-        !["connecting", "snapshotting", "streaming"].contains(&state(cluster.node(node)).as_str())
-    };
-    wait::until("the running migrations finish", || over(0) && over(1));
+    // A migration that has begun its handover cannot be canceled, so it may still succeed.
+    let is_idle = |node: &TestNode| ["", "success", "failed", "cancelled"].contains(&state(node).as_str());
+    wait::until("the running migrations finish", || cluster.nodes().iter().all(is_idle));
+    wait::until("all nodes agree on the slots' owners", || {
+        cluster.nodes().iter().all(|node| slot_counts_seen_by(&cluster, node) == slot_counts(&cluster))
+    });
     let moved = slot_counts(&cluster)[new];
     assert!((1..5_461).contains(&moved), "{moved} {output}");
     let (done, output) = rebalance(&cluster, &[]);
