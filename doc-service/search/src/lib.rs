@@ -24,10 +24,10 @@ mod query;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::OnceLock;
 
+use files::IndexDirectory;
 pub use query::Recency;
 pub use tantivy::TantivyError as Error;
 use tantivy::columnar::Column;
@@ -82,8 +82,8 @@ pub struct SearchIndex {
     pub checkpoint: String,
     stored_checkpoint: String,
     index: Index,
-    /// The directory and its lock.
-    directory: Option<(PathBuf, File)>,
+    /// `None` if the index is only in memory.
+    directory: Option<IndexDirectory>,
     segments: Vec<Segment>,
     merged_entries_max: usize,
     /// Uncommitted entries. Filters include them, so listing documents does not wait for the disk.
@@ -115,8 +115,8 @@ impl SearchIndex {
     ///
     /// Fails if the directory is not writable or is in use.
     pub fn open(path: Option<&Path>, merged_entries_max: usize) -> Result<SearchIndex> {
-        let directory = path.map(|path| files::lock(path).map(|lock| (path.to_owned(), lock))).transpose()?;
-        let index = files::open(path)?;
+        let directory = path.map(IndexDirectory::lock).transpose()?;
+        let index = files::open(directory.as_ref())?;
         index.tokenizers().register("words", words::WordTokenizer);
         let payload = index.load_metas()?.payload.unwrap_or_default();
         let mut lines = payload.lines().map(str::to_owned);
@@ -141,8 +141,8 @@ impl SearchIndex {
     ///
     /// Fails if the directory is not writable.
     pub fn clear(mut self) -> Result<SearchIndex> {
-        self.directory.iter().try_for_each(|(path, _)| std::fs::remove_dir_all(path))?;
-        let path = self.directory.take().map(|(path, _)| path);
+        self.directory.iter().try_for_each(|directory| std::fs::remove_dir_all(&directory.path))?;
+        let path = self.directory.take().map(|directory| directory.path);
         SearchIndex::open(path.as_deref(), self.merged_entries_max)
     }
 
@@ -243,7 +243,7 @@ impl SearchIndex {
     fn reload(&mut self, writer: IndexWriter) -> Result<()> {
         writer.wait_merging_threads()?;
         self.segments = read_segments(&self.index)?;
-        self.directory.iter().try_for_each(|(path, _)| files::remove_unused(&self.index, path).map(drop))
+        self.directory.iter().try_for_each(|directory| directory.clean_up(&self.index))
     }
 }
 

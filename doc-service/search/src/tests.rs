@@ -1,6 +1,7 @@
 //! Tests matching, ranking and the index files.
 
 use std::fs;
+use std::path::PathBuf;
 
 use super::*;
 
