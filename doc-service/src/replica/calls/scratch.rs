@@ -131,6 +131,8 @@ impl Scratch {
             PendingEdit { updates: Vec::new(), bytes: 0, begun_at: Instant::now(), cursor: None };
         if let Scratch::Workbook(workbook) = self {
             workbook.document.set_writer(&user.name, None);
+            // API clients cannot undo an earlier request, so its undo history would only use memory.
+            workbook.document.remove_author(user.id);
         }
         let answer = match (write, &mut *self) {
             (WriteOp::Content(format, _, Some(_)), _) if !format.is_single_sheet() => {
@@ -241,4 +243,30 @@ pub fn initial_state(options: DocumentOptions, write: WriteOp) -> Result<Bytes, 
 
 pub(super) fn no_cells_error() -> Problem {
     Problem::new(ErrorCode::NotASheet, "text documents have no cells")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undo_history_does_not_accumulate_across_requests() {
+        let command = |number: u32| json!({ "do": "set_values", "range": "A1", "values": [[number]] });
+        let writes: [&dyn Fn(u32) -> WriteOp; 4] = [
+            &|number| WriteOp::Commands(vec![command(number)]),
+            &|number| WriteOp::Command(command(number)),
+            &|number| WriteOp::Values("A1".into(), json!({ "values": [[number]] })),
+            &|number| WriteOp::Content(Format::Csv, number.to_string().into(), None),
+        ];
+        for (position, write) in writes.into_iter().enumerate() {
+            let state = initial_state(DocumentKind::Sheet.into(), write(0)).unwrap();
+            let mut scratch = Scratch::load(DocumentKind::Sheet.into(), &state).unwrap();
+            for number in 1..=3 {
+                scratch.write(EditorUser::writer("Script"), write(number), None, None).unwrap();
+            }
+            let Scratch::Workbook(workbook) = &mut scratch else { unreachable!() };
+            workbook.document.undo().unwrap();
+            assert!(!workbook.document.can_undo(), "write {position}");
+        }
+    }
 }

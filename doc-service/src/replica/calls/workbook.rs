@@ -107,8 +107,6 @@ impl ScratchWorkbook {
         base: Option<&WorkbookBase<'_>>,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
-        // API clients cannot undo, so their undo history would only use memory.
-        self.document.remove_author(user.id);
         commands::run_all(commands, pending, |command, pending| {
             self.run_command(user, command, base, pending)
         })
