@@ -51,14 +51,15 @@ struct Fold {
     others: Repeats,
 }
 
-/// The last action that was not recorded, with the number of such actions.
+/// The last action that was not recorded, with the number of such actions. It is boxed because most actions
+/// are not repeated, and a map allocates space for many values at once.
 #[derive(Debug, Default)]
-struct Repeats(Option<AuditEntry>);
+struct Repeats(Option<Box<AuditEntry>>);
 
 impl Repeats {
     fn add(&mut self, entry: AuditEntry) {
         let earlier = self.0.as_ref().and_then(|last| last.repeats).unwrap_or(0);
-        self.0 = Some(AuditEntry { repeats: Some(earlier + 1), ..entry });
+        self.0 = Some(Box::new(AuditEntry { repeats: Some(earlier + 1), ..entry }));
     }
 }
 
@@ -114,7 +115,7 @@ impl Audit {
         let entries = (self.folds.lock())
             .extract_if(.., |_, fold| all || now.abs_diff(fold.since) >= FOLD_MS)
             .flat_map(|(_, fold)| fold.variants.into_values().chain([fold.others]))
-            .filter_map(|repeats| repeats.0)
+            .filter_map(|repeats| repeats.0.map(|entry| *entry))
             .collect();
         self.write(entries, WAIT_MAX).await;
     }
