@@ -93,15 +93,19 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     };
     let selected = PARTS.iter().filter(|(name, ..)| parts.is_empty() || parts.contains(name));
     setup::install_test_packages(setup::Purpose::SystemTests)?;
-    // Selecting targets instead of packages, always with an example, gives every run nearly the same
-    // features, so few dependencies are compiled twice.
-    let targets = selected.clone().flat_map(|(_, targets, _)| targets.split_whitespace());
-    cargo_command("build --release --bin rustidocs-node --example floor").args(targets).run()?;
+    build_release(selected.clone().flat_map(|(_, targets, _)| targets.split_whitespace()))?;
     let mut sections = Vec::new();
     for (.., measure) in selected {
         sections.extend(measure(rounds)?);
     }
     report::publish(&sections, rounds == ROUNDS)
+}
+
+/// Builds the node in release mode, along with the targets that these cargo arguments select.
+pub(crate) fn build_release<'a>(targets: impl IntoIterator<Item = &'a str>) -> TaskResult {
+    // Selecting targets instead of packages, always with an example, gives every run nearly the same
+    // features, so few dependencies are compiled twice.
+    cargo_command("build --release --bin rustidocs-node --example floor").args(targets).run()
 }
 
 /// Runs an example and returns its output.

@@ -24,7 +24,7 @@ use crate::child::{Run, command, cores};
 use crate::repository::{profile_dir, root};
 use crate::setup::Purpose;
 use crate::{
-    TaskResult, build, ecosystem, openapi, package, redis_suite, seed, setup, sim, translations, web,
+    TaskResult, bench, build, ecosystem, openapi, package, redis_suite, seed, setup, sim, translations, web,
 };
 
 /// Makes randomized tests run more cases than usual. See [`rustidocs_runtime::testing::cases`].
@@ -187,7 +187,9 @@ fn soak(minutes: &str) -> TaskResult {
     let minutes: u64 =
         minutes.parse().map_err(|_| format!("--soak requires a number of minutes, but got '{minutes}'"))?;
     prepare(Purpose::SystemTests)?;
+    bench::build_release(["--bin", "rustidocs-server"])?;
     let mut nextest = nightly_nextest("test(machines::soak::nothing_is_lost)")?;
+    nextest.env("RUSTIDOCS_TEST_RELEASE_BINARIES", profile_dir("release"));
     nextest.arg("--no-capture").env("RUSTIDOCS_SECONDS", minutes.saturating_mul(60).to_string()).run()
 }
 

@@ -2,7 +2,8 @@
 //! few minutes. Nothing that was saved may be lost, and the machines' use of resources must level off.
 //!
 //! Each round works on new documents, and deletes those of an earlier round, so the amount of content stays
-//! the same. `cargo xtask test --soak MINUTES` sets the duration.
+//! the same. `cargo xtask test --soak MINUTES` sets the duration, and provides release builds of the servers:
+//! development builds have another allocator, so their use of memory says little about a real server.
 //!
 //! # Layout
 //!
@@ -11,6 +12,8 @@
 
 mod scripts;
 mod usage;
+
+use std::path::PathBuf;
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::guide::{Servers, commands};
@@ -143,8 +146,10 @@ fn nothing_is_lost_and_resource_usage_levels_off() {
         let mut rng = Rng::from_seed(test_seed());
 
         let [_, first, ..] = commands::<5>("Add machines");
-        let servers = Servers::new(4);
+        let programs = std::env::var_os("RUSTIDOCS_TEST_RELEASE_BINARIES").map(PathBuf::from);
+        let mut servers = Servers::new(4);
         for machine in MACHINES {
+            servers.install(machine, programs.as_deref());
             std::fs::write(servers.data_dir(machine).join("node.conf"), NODE_SETTINGS).unwrap();
         }
         let mut team = Deployment::on(servers, &first);
@@ -178,6 +183,9 @@ fn nothing_is_lost_and_resource_usage_levels_off() {
         for machine in MACHINES {
             let usage: Vec<Usage> = samples.iter().map(|usage| usage[usize::from(machine)]).collect();
             assert_eq!(usage::find_growth(&usage), [] as [String; 0], "machine {machine}");
+            if machine == LONG_RUNNING_MACHINE {
+                assert_eq!(usage::find_memory_trend(&usage), None);
+            }
         }
     });
 }

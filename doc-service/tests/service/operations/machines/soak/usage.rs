@@ -4,18 +4,24 @@ use std::fmt;
 use std::fs;
 use std::path::Path;
 
+use rustidocs_runtime::testing::binary;
 use rustidocs_runtime::testing::guide::Servers;
 
 /// A shorter run is still warming up, so its growth means nothing.
 const SAMPLES_MIN: usize = 20;
 /// The peak of a run's last quarter may exceed its earlier peak by this factor.
-const GROWTH_MAX: f64 = 1.15;
+const PEAK_GROWTH_MAX: f64 = 1.15;
+/// The mean memory of a run's last quarter may exceed that of its second quarter by this factor. Some growth
+/// is expected, because the ledger keeps the history of its edits.
+const MEMORY_GROWTH_MAX: f64 = 1.10;
 
 /// The totals for all processes of a machine, and for its data directory.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Usage {
     /// Resident memory, without the pages of the binaries.
     memory_kib: u64,
+    /// The part of the memory that the cluster's nodes use.
+    node_memory_kib: u64,
     threads: u64,
     /// Includes sockets.
     open_files: u64,
@@ -39,7 +45,11 @@ impl Usage {
         let field = |name: &str| -> Option<u64> {
             status.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()
         };
-        self.memory_kib += field("RssAnon:").unwrap_or(0);
+        let memory_kib = field("RssAnon:").unwrap_or(0);
+        self.memory_kib += memory_kib;
+        if fs::read_link(directory.join("exe")).is_ok_and(|program| program.ends_with(binary::NODE)) {
+            self.node_memory_kib += memory_kib;
+        }
         self.threads += field("Threads:").unwrap_or(0);
         self.open_files += fs::read_dir(directory.join("fd")).map_or(0, Iterator::count) as u64;
     }
@@ -71,7 +81,8 @@ impl Usage {
 
 impl fmt::Display for Usage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.figures().map(|(unit, amount)| format!("{amount} {unit}")).join(", "))
+        let figures = self.figures().map(|(unit, amount)| format!("{amount} {unit}")).join(", ");
+        write!(formatter, "{figures}; the nodes use {} KiB of the memory", self.node_memory_kib)
     }
 }
 
@@ -89,11 +100,38 @@ pub(super) fn find_growth(samples: &[Usage]) -> Vec<String> {
     for (figure, (unit, _)) in Usage::default().figures().into_iter().enumerate() {
         let before = peak(earlier, figure);
         let after = peak(last_quarter, figure);
-        if after as f64 > before as f64 * GROWTH_MAX {
+        if after as f64 > before as f64 * PEAK_GROWTH_MAX {
             growth.push(format!("grew from {before} to {after} {unit}"));
         }
     }
     growth
+}
+
+/// Describes a rising trend in the memory of a machine that was never restarted. A slow leak is smaller than
+/// the variation between samples, so it hardly changes the peaks.
+pub(super) fn find_memory_trend(samples: &[Usage]) -> Option<String> {
+    if samples.len() < SAMPLES_MIN {
+        return None;
+    }
+    let quarter = samples.len() / 4;
+    let mean_from = |start: usize| {
+        samples[start..start + quarter].iter().map(|usage| usage.memory_kib).sum::<u64>() / quarter as u64
+    };
+    let before = mean_from(quarter);
+    let after = mean_from(samples.len() - quarter);
+    let is_growing = after as f64 > before as f64 * MEMORY_GROWTH_MAX;
+    is_growing.then(|| format!("the mean memory grew from {before} to {after} KiB"))
+}
+
+#[test]
+fn slow_leak_is_detected_but_warming_up_is_not() {
+    let run = |memory_kib: fn(u64) -> u64| {
+        let samples = (0..40).map(|round| Usage { memory_kib: memory_kib(round), ..Usage::default() });
+        find_memory_trend(&samples.collect::<Vec<_>>())
+    };
+    let leak = run(|round| 1_000 + round * 8 + round % 2 * 100);
+    assert_eq!(leak.as_deref(), Some("the mean memory grew from 1166 to 1326 KiB"));
+    assert_eq!(run(|round| 1_000 + round.min(10) * 50 + round % 2 * 100), None);
 }
 
 #[test]
