@@ -68,6 +68,51 @@ fn totals_and_rows_that_are_calculated_from_them_are_left_out() {
 }
 
 #[test]
+fn totals_of_computed_ranges_are_left_out() {
+    for rows in [
+        json!([[null, null, "=SUM(C2:INDEX(C:C,ROW()-1))"]]),
+        json!([["All", null, "=SUM(C2:OFFSET(C6,-1,0))"]]),
+        json!([["Total", null, "=ROUND(sum(INDIRECT(\"C2:C\"&ROW()-1)),2)"]]),
+        json!([["Oslo Total", null, "=SUMIF(A:A,\"Oslo\",C:C)"]]),
+    ] {
+        assert_grand_total(&rows, 4321);
+    }
+}
+
+#[test]
+fn total_of_a_named_range_is_left_out() {
+    let mut book = sales();
+    insert_pivot_table(&mut book);
+    book.run(json!({"do": "define_name", "name": "Amounts", "formula": "=Sheet1!$C$2:$C$5"}));
+    book.run(set_values("A6", &json!([["Total sales", null, "=SUM(Amounts)"]])));
+    assert_eq!(grand_total(&book), 4321);
+}
+
+#[test]
+fn subtotal_is_left_out_after_the_one_above_it_is_deleted() {
+    let mut book = sales();
+    insert_pivot_table(&mut book);
+    let records = [json!(["Wien", "tea", 10_000]), json!(["Wien", "jam", 10_000])];
+    let [first, second] = ["=SUM(C2:C5)", "=SUM(C7:C8)"].map(|sum| [json!([null, null, sum])]);
+    book.run(set_values("A6", &[&first[..], &records, &second].concat().into()));
+    book.run(json!({"do": "delete", "sheet": "Sheet1", "range": "A6", "axis": "rows"}));
+    assert_eq!(grand_total(&book), 24_321);
+}
+
+#[test]
+fn note_does_not_turn_a_record_into_a_total() {
+    let mut book = Book::with_rows(json!([
+        ["Shop", "Item", "Sold", "Note"],
+        ["Oslo", "tea", 1],
+        ["Bern", "jam", 20],
+        ["Oslo", "jam", 300],
+        ["Rome", "tea", "=C3+C4", "total loss"],
+    ]));
+    insert_pivot_table(&mut book);
+    assert_eq!(grand_total(&book), 641);
+}
+
+#[test]
 fn records_below_subtotals_are_counted() {
     let section = |first_row: usize, amount: u64| {
         let subtotal = format!("=SUM(C{first_row}:C{})", first_row + 1);
@@ -90,6 +135,10 @@ fn records_with_formulas_are_counted() {
         (json!([["Bonus", 2026, "=SUM(C2:C5)*2"]]), 8642),
         (json!([["Bern", "tea", "=MAX(C2:C5)"], ["Bern", "tea", "=MAX(C3:C6)"]]), 8000),
         (json!([["Total Wines", "tea", 7]]), 7),
+        (json!([["Total Wines", 4, "=C4*2"]]), 600),
+        (json!([["Bern", "total loss", "=C4"]]), 300),
+        (json!([["Total Wines", "tea", "=SUM(LEN(A6),LEN(B6))"]]), 14),
+        (json!([["Bern", "tea", "=SUM(1,2)"]]), 3),
     ] {
         assert_grand_total(&rows, 4321 + amount);
     }
@@ -138,7 +187,12 @@ fn random_edit(rng: &mut Rng, rows: &mut Vec<Row>) -> Vec<Value> {
         [Row::Record(1 + rng.below(999)), Row::Record(1), Row::Total, Row::Blank][rng.below(4) as usize];
     let write = match row {
         Row::Record(amount) => set_values(&cell, &json!([["Wien", "tea", amount]])),
-        Row::Total => set_values(&cell, &json!([["Sum", "", format!("=SUBTOTAL(9,C2:C{})", index + 1)]])),
+        Row::Total => {
+            let label = ["Sum", "All", ""][rng.below(3) as usize];
+            let ends = [format!("C{}", index + 1), "INDEX(C:C,ROW()-1)".to_owned()];
+            let formula = format!("=SUBTOTAL(9,C2:{})", ends[rng.below(2) as usize]);
+            set_values(&cell, &json!([[label, "", formula]]))
+        }
         Row::Blank => json!({"do": "clear", "sheet": "Sheet1", "range": format!("{cell}:C{}", index + 2)}),
     };
     match rng.below(4) {

@@ -46,6 +46,10 @@ impl SourceSheet for EngineSheet<'_> {
         cells
     }
 
+    fn formula(&self, at: Position) -> Option<&str> {
+        Some(&self.engine.formula(self.address(at))?.source)
+    }
+
     fn references(&self, at: Position) -> Vec<CellRange> {
         let at = self.address(at);
         let Some(formula) = self.engine.formula(at) else { return Vec::new() };

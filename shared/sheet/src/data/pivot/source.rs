@@ -7,11 +7,15 @@ use std::collections::BTreeSet;
 use crate::data::totals::referenced_ranges;
 use crate::exchange::imported_workbook::{ImportedCell, ImportedSheet};
 use crate::formula::convert::current_address;
-use crate::formula::stored::references;
+use crate::formula::scan::is_word_char;
+use crate::formula::stored::{self, references};
 use crate::{Axis, Cell, CellInput, CellRange, Position, Sheet};
 
 /// The words that label a row as a total, as in `Oslo Total`.
-const TOTAL_WORDS: [&str; 3] = ["total", "totals", "subtotal"];
+const TOTAL_WORDS: [&str; 4] = ["total", "totals", "subtotal", "sum"];
+
+/// The functions that add up a range.
+const SUM_FUNCTIONS: [&str; 6] = ["SUM", "SUMIF", "SUMIFS", "SUMPRODUCT", "SUBTOTAL", "AGGREGATE"];
 
 /// Maximum number of empty rows that are searched for a record above the range of a formula.
 const GAP_ROWS_MAX: usize = 100;
@@ -33,6 +37,9 @@ pub enum SourceCell<'a> {
 pub trait SourceSheet {
     /// Returns the cells of a range that have formulas, in any order.
     fn formula_cells(&self, range: CellRange) -> Vec<Position>;
+
+    /// Returns the text of a cell's formula. Its references may be in their stored form.
+    fn formula(&self, at: Position) -> Option<&str>;
 
     /// Returns the ranges on this sheet that a cell's formula refers to, in the order of its text.
     fn references(&self, at: Position) -> Vec<CellRange>;
@@ -78,23 +85,58 @@ struct TotalFinder<'a, S> {
 
 impl<S: SourceSheet> TotalFinder<'_, S> {
     fn is_total(&self, at: Position) -> bool {
-        let Some(read) = self.cells_read(at).filter(|read| read.last_row < at.row) else { return false };
-        let row = |first_col: usize, last_col: usize| {
-            (first_col..=last_col).map(|col| self.sheet.content(Position { col, ..at }))
+        let is_total = match self.cells_read(at) {
+            Some(read) if read.last_row < at.row => self.summarizes_rows_above(at, read),
+            _ => !self.has_number(at.row) && self.adds_up_computed_range(at),
         };
-        let is_beside_record = row(read.first_col, read.last_col).all(|cell| cell == SourceCell::Number);
-        if is_beside_record || self.is_filled_down(at) {
+        is_total && !self.is_filled_down(at)
+    }
+
+    /// Returns true if a formula that only reads the rows above it is a total of them.
+    fn summarizes_rows_above(&self, at: Position, read: CellRange) -> bool {
+        if self.cells(at.row, read.first_col..=read.last_col).all(|cell| cell == SourceCell::Number) {
+            // The formula only stands next to a record.
             return false;
         }
-        if row(self.list.first_col, self.list.last_col).any(is_total_label) {
+        let is_sum = self.sheet.formula(at).is_some_and(calls_sum);
+        let reads_total = self.totals.range(read.first_row..=read.last_row).next().is_some();
+        let has_label = self.has_total_label(at);
+        if has_label && (is_sum || reads_total || read.rows() > 1) {
             return true;
         }
         // A row with a date or an amount of its own is a record, such as a payment of interest.
-        if row(self.list.first_col, self.list.last_col).any(|cell| cell == SourceCell::Number) {
+        if self.has_number(at.row) {
             return false;
         }
-        let reads_total = self.totals.range(read.first_row..=read.last_row).next().is_some();
-        reads_total || read.rows() > 1 && self.starts_at_first_record(read)
+        let adds_up_own_column = is_sum && (read.first_col..=read.last_col).contains(&at.col);
+        let reads_whole_section = (has_label || read.rows() > 1) && self.starts_at_first_record(read);
+        reads_total || adds_up_own_column || reads_whole_section
+    }
+
+    /// Returns true if a formula is a sum whose references do not tell which rows it adds up, such as
+    /// `SUM(C2:INDEX(C:C,ROW()-1))` or `SUM(Amounts)`.
+    fn adds_up_computed_range(&self, at: Position) -> bool {
+        let Some(formula) = self.sheet.formula(at).filter(|formula| calls_sum(formula)) else { return false };
+        let references = self.sheet.references(at);
+        if references.is_empty() {
+            let refers_to_other_sheet = formula.contains(['!', stored::OPEN]);
+            return !refers_to_other_sheet && self.has_total_label(at);
+        }
+        references.iter().any(|range| range.contains((at.row, at.col)))
+    }
+
+    fn cells(&self, row: usize, cols: impl Iterator<Item = usize>) -> impl Iterator<Item = SourceCell<'_>> {
+        cols.map(move |col| self.sheet.content(Position { row, col }))
+    }
+
+    /// Returns true if a row has a constant number or date.
+    fn has_number(&self, row: usize) -> bool {
+        self.cells(row, self.list.first_col..=self.list.last_col).any(|cell| cell == SourceCell::Number)
+    }
+
+    /// Labels are to the left of a formula. Text to its right is usually a note.
+    fn has_total_label(&self, at: Position) -> bool {
+        self.cells(at.row, self.list.first_col..at.col).any(is_total_label)
     }
 
     /// Returns the smallest part of the list that has all of the list's cells that a formula refers to.
@@ -135,6 +177,13 @@ fn is_series(upper: &[CellRange], lower: &[CellRange], col: usize) -> bool {
     upper.len() == lower.len() && upper != lower && upper.iter().zip(lower).all(is_moved)
 }
 
+fn calls_sum(formula: &str) -> bool {
+    formula.match_indices('(').any(|(end, _)| {
+        let name = formula[..end].rsplit(|character| !is_word_char(character)).next().unwrap_or_default();
+        SUM_FUNCTIONS.iter().any(|function| function.eq_ignore_ascii_case(name))
+    })
+}
+
 fn is_total_label(cell: SourceCell<'_>) -> bool {
     let SourceCell::Text(text) = cell else { return false };
     let mut words = text.split(|character: char| !character.is_alphabetic());
@@ -147,8 +196,12 @@ impl SourceSheet for Sheet {
         all.filter(|at| range.contains((at.row, at.col))).collect()
     }
 
+    fn formula(&self, at: Position) -> Option<&str> {
+        if let Cell::Formula(stored) = self.cell_at(at.row, at.col)? { Some(stored) } else { None }
+    }
+
     fn references(&self, at: Position) -> Vec<CellRange> {
-        let Some(Cell::Formula(stored)) = self.cell_at(at.row, at.col) else { return Vec::new() };
+        let Some(stored) = SourceSheet::formula(self, at) else { return Vec::new() };
         let own =
             references(stored).filter(|reference| reference.sheet.is_none_or(|id| id == self.id().as_ref()));
         own.filter_map(|reference| Some(CellRange::from(&current_address(self, &reference)?))).collect()
@@ -170,9 +223,12 @@ impl SourceSheet for ImportedSheet {
         all.filter(|at| range.contains((at.row, at.col))).collect()
     }
 
+    fn formula(&self, at: Position) -> Option<&str> {
+        imported_cell(self, at)?.formula.as_deref()
+    }
+
     fn references(&self, at: Position) -> Vec<CellRange> {
-        let formula = imported_cell(self, at).and_then(|cell| cell.formula.as_deref());
-        formula.map(referenced_ranges).unwrap_or_default()
+        self.formula(at).map(referenced_ranges).unwrap_or_default()
     }
 
     fn content(&self, at: Position) -> SourceCell<'_> {
