@@ -34,6 +34,8 @@ RustiDocs. Separate measurements show that RustiDocs is also slower at
 [compute-heavy Lua scripts](../decisions/lua.md#cost),
 [resharding key by key with replicas](../decisions/slot-migration.md#why), and
 [renaming a large collection on a node with replicas](../decisions/logged-effects.md#cost).
+On a faster machine, an earlier Hocuspocus was
+[ahead in three more cases](../decisions/one-write-path.md#why).
 ";
 
 const TARGETS_INTRODUCTION: &str = "\
