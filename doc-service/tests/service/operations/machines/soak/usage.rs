@@ -47,7 +47,7 @@ impl Usage {
         };
         let memory_kib = field("RssAnon:").unwrap_or(0);
         self.memory_kib += memory_kib;
-        if fs::read_link(directory.join("exe")).is_ok_and(|program| program.ends_with(binary::NODE)) {
+        if fs::read_to_string(directory.join("comm")).is_ok_and(|name| name.trim_end() == binary::NODE) {
             self.node_memory_kib += memory_kib;
         }
         self.threads += field("Threads:").unwrap_or(0);
