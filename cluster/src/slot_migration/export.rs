@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use bytes::BytesMut;
 use persistence::{LogFollower, Store};
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::time::{Duration, Instant, timeout_at};
+use rustidocs_runtime::time::{Duration, Instant, sleep, timeout_at};
 use shared::epoch::Epoch;
 use shared::limits::SLOTS;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -23,8 +23,14 @@ use crate::replication::handshake::{self, HandshakeError};
 use crate::replication::{entries, frame};
 use crate::topology::transfer::describe_slots;
 
-/// Timeout for connecting to the target and receiving its reply, in milliseconds.
+/// Timeout for connecting to the target, and for its reply to an offer, in milliseconds.
 const CONNECT_MS: u64 = 5_000;
+
+/// The pause before an offer is repeated.
+const OFFER_RETRY: Duration = Duration::from_millis(50);
+
+/// An offer is repeated for at most this long, which is enough for several heartbeats.
+const OFFER_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Handover timeout, in milliseconds. After it expires, the source queries the target's shard for the
 /// outcome.
@@ -149,7 +155,7 @@ async fn prepare<'e>(
         cuts: vec![NOT_SENT; SLOTS],
         output: Vec::new(),
     };
-    export.send_offer(bus, deadline).await?;
+    export.send_offer(bus).await?;
     job.set_state(MigrationState::Snapshotting);
     export.snapshot().await?;
     job.set_state(MigrationState::Streaming);
@@ -174,14 +180,26 @@ struct Export<'e> {
 }
 
 impl Export<'_> {
-    /// Offers the slots to the target.
-    async fn send_offer(&mut self, bus: &Bus, deadline: Instant) -> Result<(), ExportError> {
+    /// Offers the slots to the target, and repeats the offer while the target is not ready. It may not have
+    /// heard yet that this node has joined the cluster, or has just received the slots.
+    async fn send_offer(&mut self, bus: &Bus) -> Result<(), ExportError> {
         let (version, id, me) = (VERSION.to_string(), self.job.id.to_string(), bus.my_id().to_string());
         let slots = describe_slots(&self.job.slots, ",");
         let argv = ["SLOTSYNC", &version, &id, &me, &slots].map(str::as_bytes);
-        let greeted = handshake::send_handshake(self.node, &mut self.stream, &mut self.input, &argv);
-        timeout_at(deadline, greeted).await.map_err(|_| ExportError::Silent)??;
-        Ok(())
+        let give_up = Instant::now() + OFFER_PATIENCE;
+        loop {
+            let deadline = Instant::now() + Duration::from_millis(CONNECT_MS);
+            let greeted = handshake::send_handshake(self.node, &mut self.stream, &mut self.input, &argv);
+            match timeout_at(deadline, greeted).await.map_err(|_| ExportError::Silent)? {
+                Ok(_) => return Ok(()),
+                Err(HandshakeError::Rejected(why))
+                    if why.starts_with("TRYAGAIN") && Instant::now() < give_up =>
+                {
+                    sleep(OFFER_RETRY).await;
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
     }
 
     async fn read(&mut self, deadline: Instant) -> Result<(), ExportError> {

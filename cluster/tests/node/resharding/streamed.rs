@@ -45,6 +45,13 @@ pub(super) fn state(node: &TestNode) -> String {
     last_migration(node).remove("state").unwrap_or_default()
 }
 
+/// Returns the final state of a node's last migration.
+fn wait_for_outcome(node: &TestNode) -> String {
+    wait::until_some("the migration ends", || {
+        Some(state(node)).filter(|state| ["success", "failed"].contains(&state.as_str()))
+    })
+}
+
 fn migrate(from: &TestNode, range: &str, to: &TestNode) {
     migrate_to(from, range, &id(to));
 }
@@ -319,8 +326,8 @@ fn invalid_migration_is_rejected_without_side_effects() {
     let offer = |line: &str| dial(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
     let name = "1".repeat(40);
     assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node only supports SLOTSYNC version 1");
-    assert_eq!(offer(&format!("1 {name} {name} 0-5")), format!("-ERR Unknown node {name}"));
-    let not_theirs = "-ERR Hash slot 9000 is not served by the source node";
+    assert_eq!(offer(&format!("1 {name} {name} 0-5")), format!("-TRYAGAIN Unknown node {name}"));
+    let not_theirs = "-TRYAGAIN Hash slot 9000 is not served by the source node";
     assert_eq!(offer(&format!("1 {name} {} 9000", ids[0])), not_theirs);
     assert_eq!(offer(&format!("1 {name} {} 0-16384", ids[0])), "-ERR slots must be comma-separated ranges");
     assert_eq!(dial(cluster.node(0)).cmd("CLUSTER SLOTS"), before);
@@ -330,6 +337,29 @@ fn invalid_migration_is_rejected_without_side_effects() {
     let plain = Cluster::with_options(ServerBinary::Ours, 1, 0, &["--appendonly", "no"]);
     let answer = dial(plain.node(0)).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {name}"));
     assert_eq!(answer, "-ERR slot migration requires the log: appendonly must be yes");
+}
+
+/// The offer and the gossip take different connections, so the offer can overtake the source's claim.
+#[test]
+fn migration_waits_until_the_target_knows_who_owns_the_slots() {
+    let cluster = Cluster::start_rustidocs(2, 0);
+    let (source, target) = (cluster.node(0), cluster.node(1));
+    let target_id = id(target);
+    // The target forgets the slot's owner until the next heartbeat.
+    assert_eq!(dial(target).cmd("CLUSTER DELSLOTS 0"), "+OK");
+    migrate_to(source, "0 0", &target_id);
+    assert_eq!(wait_for_outcome(source), "success", "{:?}", last_migration(source));
+}
+
+#[test]
+fn migration_fails_with_the_reason_if_the_target_keeps_rejecting_it() {
+    let cluster = Cluster::start_rustidocs(2, 0);
+    let (source, target) = (cluster.node(0), cluster.node(1));
+    assert_eq!(dial(target).cmd(&format!("CLUSTER SETSLOT 0 IMPORTING {}", id(source))), "+OK");
+    migrate(source, "0 0", target);
+    assert_eq!(wait_for_outcome(source), "failed");
+    let message = &last_migration(source)["message"];
+    assert_eq!(message, "the target answered: TRYAGAIN Slot 0 is already being migrated");
 }
 
 /// A fake migration source that impersonates a real node and sends data on demand.

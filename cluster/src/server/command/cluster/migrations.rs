@@ -99,7 +99,8 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 /// # Errors
 ///
 /// Fails if the version does not match or an argument is malformed. Also fails if this node is not in a
-/// cluster, has no log, or cannot currently accept these slots.
+/// cluster or has no log. Replies `TRYAGAIN` if it cannot currently accept these slots, because its view of
+/// the cluster may lag behind the source's.
 pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     ensure!(args.int(1)? == VERSION as i64, "ERR this node only supports SLOTSYNC version {VERSION}");
@@ -111,9 +112,11 @@ pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     let id: TransferId = text(2).parse().map_err(rejection_error)?;
     let source: NodeId = text(3).parse().map_err(rejection_error)?;
     let slots = parse_slots(text(4)).map_err(rejection_error)?;
-    bus.read(|engine| engine.check_can_accept(id, source, &slots)).map_err(rejection_error)?;
+    if let Err(why) = bus.read(|engine| engine.check_can_accept(id, source, &slots)) {
+        bail!("TRYAGAIN {why}");
+    }
     if let Some(slot) = context.node.slot_migrations.first_overlap(&slots) {
-        bail!("ERR Slot {slot} is already being migrated");
+        bail!("TRYAGAIN Slot {slot} is already being migrated");
     }
     reply.put(Reply::OK);
     context.block_on(BlockReason::SlotImport(Box::new(Offer { id, source, slots })));
