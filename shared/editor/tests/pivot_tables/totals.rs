@@ -61,6 +61,7 @@ fn totals_and_rows_that_are_calculated_from_them_are_left_out() {
         json!([["Sum", null, "=SUM(C2:C5)"], ["Average", null, "=AVERAGE(C2:C5)"]]),
         json!([["Net", null, "=SUM(C2:C5)"], ["Tax", null, "=C6*0.2"], ["Gross", null, "=C6+C7"]]),
         json!([["Sum", null, "=SUBTOTAL(9,C2:C5)"], ["All", null, "=SUBTOTAL(9,C2:C6)"]]),
+        json!([["Oslo", null, "=SUMIFS(C4:C5,A4:A5,\"Oslo\")"]]),
         json!([["Rome Total", 2026, "=SUBTOTAL(9,C5:C5)"]]),
     ] {
         assert_grand_total(&rows, 4321);
@@ -74,9 +75,76 @@ fn totals_of_computed_ranges_are_left_out() {
         json!([["All", null, "=SUM(C2:OFFSET(C6,-1,0))"]]),
         json!([["Total", null, "=ROUND(sum(INDIRECT(\"C2:C\"&ROW()-1)),2)"]]),
         json!([["Oslo Total", null, "=SUMIF(A:A,\"Oslo\",C:C)"]]),
+        json!([[null, null, "=SUMPRODUCT(C2:INDEX(C:C,ROW()-1))"]]),
+        json!([[null, null, "=AGGREGATE(9,6,C2:INDEX(C:C,ROW()-1))"]]),
     ] {
         assert_grand_total(&rows, 4321);
     }
+}
+
+/// Returns the grand total after rows are inserted between the header of [`sales`] and its records.
+fn grand_total_with_rows_on_top(rows: &Value) -> u64 {
+    let mut book = sales();
+    insert_pivot_table(&mut book);
+    for _ in rows.as_array().unwrap() {
+        book.run(json!({"do": "insert", "sheet": "Sheet1", "range": "A2", "axis": "rows"}));
+    }
+    book.run(set_values("A2", rows));
+    grand_total(&book)
+}
+
+#[test]
+fn totals_above_their_records_are_left_out() {
+    for rows in [
+        json!([["Total", null, "=SUM(C3:C6)"]]),
+        json!([[null, null, "=SUBTOTAL(9,C3:C)"]]),
+        json!([["Total", 2026, "=SUM(C3:C6)"]]),
+        json!([["All", "items", "=C3+C4+C5+C6"]]),
+        json!([["Average", null, "=AVERAGE(C4:C7)"], ["All", null, "=SUM(C4:C7)"]]),
+        json!([["Gross", null, "=C3+C4"], ["Tax", null, "=C4*0.2"], ["Net", null, "=SUM(C5:C8)"]]),
+        json!([["Net", null, "=SUM(C4:C7)"], ["Tax", null, "=C2*0.2"]]),
+    ] {
+        assert_eq!(grand_total_with_rows_on_top(&rows), 4321, "{rows}");
+    }
+}
+
+#[test]
+fn subtotals_above_their_sections_are_left_out() {
+    for [first, second] in [["=SUM(C7:C8)", "=SUM(C10:C11)"], ["=C7+C8", "=C10+C11"]] {
+        let record = json!(["Wien", "tea", 10_000]);
+        let section = |subtotal: &str| [json!(["Wien", null, subtotal]), record.clone(), record.clone()];
+        assert_grand_total(&[section(first), section(second)].concat().into(), 44_321);
+    }
+}
+
+#[test]
+fn records_that_are_calculated_from_later_ones_are_counted() {
+    for (rows, amount) in [
+        (json!([["Bern", "tea", "=C3"]]), 1),
+        (json!([["Bern", "tea", "=C3+C4"]]), 21),
+        (json!([["Bern", "tea", "=C5+C6"]]), 4300),
+        (json!([["Bonus", 2026, "=SUM(C3:C6)*2"]]), 8642),
+    ] {
+        assert_eq!(grand_total_with_rows_on_top(&rows), 4321 + amount, "{rows}");
+    }
+}
+
+#[test]
+fn sum_of_the_remaining_records_is_not_a_total() {
+    let row = |row: usize| json!(["Oslo", "tea", "=2*5", format!("=SUM(C{}:C$6)", row + 1)]);
+    let mut book =
+        Book::with_rows(json!([["Shop", "Item", "Sold", "After"], row(2), row(3), row(4), row(5)]));
+    insert_pivot_table(&mut book);
+    assert_eq!(grand_total(&book), 40);
+}
+
+#[test]
+fn sum_of_another_sheet_is_a_record() {
+    let mut book = sales();
+    insert_pivot_table(&mut book);
+    book.run(json!({"do": "set_values", "sheet": "Sheet2", "range": "H1", "values": [[10_000], [10_000]]}));
+    book.run(set_values("A6", &json!([["Total Wines", "tea", "=SUM(Sheet2!H1:H2)"]])));
+    assert_eq!(grand_total(&book), 24_321);
 }
 
 #[test]

@@ -17,7 +17,7 @@ const TOTAL_WORDS: [&str; 4] = ["total", "totals", "subtotal", "sum"];
 /// The functions that add up a range.
 const SUM_FUNCTIONS: [&str; 6] = ["SUM", "SUMIF", "SUMIFS", "SUMPRODUCT", "SUBTOTAL", "AGGREGATE"];
 
-/// Maximum number of empty rows that are searched for a record above the range of a formula.
+/// Maximum number of empty rows that are searched for a record next to the range of a formula.
 const GAP_ROWS_MAX: usize = 100;
 
 /// The content of a cell, as far as it matters for finding totals.
@@ -54,10 +54,17 @@ pub fn total_rows(sheet: &impl SourceSheet, list: CellRange) -> BTreeSet<usize> 
     let mut formulas = sheet.formula_cells(list);
     formulas.sort_unstable();
     let mut finder = TotalFinder { sheet, list, totals: BTreeSet::new() };
+    // A total can depend on the totals that it reads, so those must be found first.
+    let mut reading_below = Vec::new();
     for at in formulas {
-        if finder.is_total(at) {
-            finder.totals.insert(at.row);
+        let read = finder.cells_read(at);
+        finder.visit(at, read);
+        if read.is_some_and(|read| read.first_row > at.row) {
+            reading_below.push((at, read));
         }
+    }
+    for (at, read) in reading_below.into_iter().rev() {
+        finder.visit(at, read);
     }
     finder.totals
 }
@@ -75,7 +82,7 @@ pub fn open_ended(
     filled.all(|at| !is_below(at) || totals.contains(&at.row)).then_some(extended)
 }
 
-/// Visits the formulas of a list from top to bottom.
+/// Collects the total rows of a list.
 struct TotalFinder<'a, S> {
     sheet: &'a S,
     list: CellRange,
@@ -84,16 +91,19 @@ struct TotalFinder<'a, S> {
 }
 
 impl<S: SourceSheet> TotalFinder<'_, S> {
-    fn is_total(&self, at: Position) -> bool {
-        let is_total = match self.cells_read(at) {
-            Some(read) if read.last_row < at.row => self.summarizes_rows_above(at, read),
+    /// Records a formula's row if it is a total. `read` is the result of [`Self::cells_read`].
+    fn visit(&mut self, at: Position, read: Option<CellRange>) {
+        let is_total = match read {
+            Some(read) if read.last_row < at.row || read.first_row > at.row => self.summarizes(at, read),
             _ => !self.has_number(at.row) && self.adds_up_computed_range(at),
         };
-        is_total && !self.is_filled_down(at)
+        if is_total && !self.is_filled_down(at) {
+            self.totals.insert(at.row);
+        }
     }
 
-    /// Returns true if a formula that only reads the rows above it is a total of them.
-    fn summarizes_rows_above(&self, at: Position, read: CellRange) -> bool {
+    /// Returns true if a formula that only reads rows above it, or only rows below it, is a total of them.
+    fn summarizes(&self, at: Position, read: CellRange) -> bool {
         if self.cells(at.row, read.first_col..=read.last_col).all(|cell| cell == SourceCell::Number) {
             // The formula only stands next to a record.
             return false;
@@ -109,7 +119,7 @@ impl<S: SourceSheet> TotalFinder<'_, S> {
             return false;
         }
         let adds_up_own_column = is_sum && (read.first_col..=read.last_col).contains(&at.col);
-        let reads_whole_section = (has_label || read.rows() > 1) && self.starts_at_first_record(read);
+        let reads_whole_section = (has_label || read.rows() > 1) && self.is_whole_section(at, read);
         reads_total || adds_up_own_column || reads_whole_section
     }
 
@@ -148,11 +158,23 @@ impl<S: SourceSheet> TotalFinder<'_, S> {
         Some(CellRange { first_col, last_col, ..read })
     }
 
-    /// Returns true if no record lies between a range and the header or total above it.
-    fn starts_at_first_record(&self, read: CellRange) -> bool {
-        let boundary = self.totals.range(..read.first_row).next_back().unwrap_or(&self.list.first_row);
-        let mut rows_above = (boundary + 1..read.first_row).rev().take(GAP_ROWS_MAX);
-        rows_above.all(|row| self.sheet.content(Position { row, col: read.last_col }) == SourceCell::Empty)
+    /// Returns true if a range above a formula reaches up to the header or the previous total, or if a range
+    /// below it has all the records up to the next total or the end of the list.
+    fn is_whole_section(&self, at: Position, read: CellRange) -> bool {
+        if read.last_row < at.row {
+            let boundary = self.totals.range(..read.first_row).next_back().unwrap_or(&self.list.first_row);
+            return self.has_no_records((boundary + 1..read.first_row).rev(), read.last_col);
+        }
+        let next_total = self.totals.range(read.last_row + 1..).next();
+        let end = next_total.copied().unwrap_or(self.list.last_row + 1);
+        self.has_no_records(at.row + 1..read.first_row, read.last_col)
+            && self.has_no_records(read.last_row + 1..end, read.last_col)
+    }
+
+    /// Returns true if each of the rows is a total, or is empty in the given column.
+    fn has_no_records(&self, rows: impl Iterator<Item = usize>, col: usize) -> bool {
+        let is_empty = |row: usize| self.sheet.content(Position { row, col }) == SourceCell::Empty;
+        rows.take(GAP_ROWS_MAX).all(|row| self.totals.contains(&row) || is_empty(row))
     }
 
     /// Returns true if a formula belongs to a series, such as a running sum or a moving average.
@@ -170,8 +192,9 @@ fn is_series(upper: &[CellRange], lower: &[CellRange], col: usize) -> bool {
         let is_next = |old: usize, new: usize| new == old + 1;
         let slides = is_next(upper.first_row, lower.first_row) && is_next(upper.last_row, lower.last_row);
         let grows = upper.first_row == lower.first_row && is_next(upper.last_row, lower.last_row);
+        let shrinks = is_next(upper.first_row, lower.first_row) && upper.last_row == lower.last_row;
         // In their own column, two such ranges are those of a subtotal and a grand total.
-        let is_running_sum = grows && !(upper.first_col..=upper.last_col).contains(&col);
+        let is_running_sum = (grows || shrinks) && !(upper.first_col..=upper.last_col).contains(&col);
         upper.span(Axis::Col) == lower.span(Axis::Col) && (upper == lower || slides || is_running_sum)
     };
     upper.len() == lower.len() && upper != lower && upper.iter().zip(lower).all(is_moved)
