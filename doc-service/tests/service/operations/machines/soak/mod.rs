@@ -92,11 +92,17 @@ fn signal_all(team: &Deployment, machine: u8, signal: Signal) {
     }
 }
 
-/// Everything that was saved in one round.
+fn samples_of(samples: &[[Usage; MACHINES.len()]], machine: u8) -> Vec<Usage> {
+    samples.iter().map(|usage| usage[usize::from(machine)]).collect()
+}
+
+/// Everything that was saved in one round, and the resources that it took.
 struct Round {
     typing: Typing,
     words: TypingRecord,
     scripts: Scripts,
+    /// The typical usage of each machine.
+    usage: [Usage; MACHINES.len()],
 }
 
 impl Round {
@@ -111,15 +117,23 @@ impl Round {
         team.typing = typing.clone();
         team.add_typists();
         let mut scripts = Scripts::start(team, number);
-        scripts.work_until(team, &MACHINES, Instant::now() + BEFORE_FAULT);
+        let mut samples = Vec::new();
+        let mut work_until = |team: &Deployment, machines: &[u8], end: Instant| {
+            while Instant::now() < end {
+                scripts.step(team, machines);
+                samples.push(MACHINES.map(|machine| Usage::measure(&team.servers, machine)));
+            }
+        };
+        work_until(team, &MACHINES, Instant::now() + BEFORE_FAULT);
 
         fault.inject(team, victim);
-        scripts.work_until(team, &healthy, Instant::now() + FAULT_DURATION);
+        work_until(team, &healthy, Instant::now() + FAULT_DURATION);
         fault.repair(team, victim);
 
         team.wait_until_fault_tolerant(healthy[0]);
-        scripts.work_until(team, &MACHINES, end);
-        Round { typing, words: team.stop_typing(), scripts }
+        work_until(team, &MACHINES, end);
+        let usage = MACHINES.map(|machine| Usage::median(&samples_of(&samples, machine)));
+        Round { typing, words: team.stop_typing(), scripts, usage }
     }
 
     fn assert_nothing_is_lost(&self, team: &Deployment, machine: u8) {
@@ -169,19 +183,19 @@ fn nothing_is_lost_and_resource_usage_levels_off() {
             round.scripts.assert_ledger_is_current(&team, reader);
             println!("  saved {} words, {}", round.words.word_count(), round.scripts);
 
+            let usage = round.usage;
             // These documents were closed during the last fault.
             if let Some(previous) = previous.replace(round) {
                 previous.assert_nothing_is_lost(&team, reader);
                 previous.delete_forever(&team);
             }
-            let usage = MACHINES.map(|machine| Usage::measure(&team.servers, machine));
             for (machine, usage) in usage.iter().enumerate() {
                 println!("  minute {}, machine {machine}: {usage}", began.elapsed().as_secs() / 60);
             }
             samples.push(usage);
         }
         for machine in MACHINES {
-            let usage: Vec<Usage> = samples.iter().map(|usage| usage[usize::from(machine)]).collect();
+            let usage = samples_of(&samples, machine);
             assert_eq!(usage::find_growth(&usage), [] as [String; 0], "machine {machine}");
             if machine == LONG_RUNNING_MACHINE {
                 assert_eq!(usage::find_memory_trend(&usage), None);

@@ -56,18 +56,16 @@ impl Scripts {
         self.lines.keys()
     }
 
-    /// Sends requests to these machines in turn.
-    pub(super) fn work_until(&mut self, team: &Deployment, machines: &[u8], end: Instant) {
-        while Instant::now() < end {
-            let next_step = Instant::now() + STEP;
-            let machine = machines[self.steps % machines.len()];
-            self.run_agent(team, machine);
-            if self.steps.is_multiple_of(STEPS_PER_IMPORT) {
-                self.import(team, machine);
-            }
-            self.steps += 1;
-            std::thread::sleep(next_step.saturating_duration_since(Instant::now()));
+    /// Sends the next requests to one of these machines, in turn, and waits until more are due.
+    pub(super) fn step(&mut self, team: &Deployment, machines: &[u8]) {
+        let next_step = Instant::now() + STEP;
+        let machine = machines[self.steps % machines.len()];
+        self.run_agent(team, machine);
+        if self.steps.is_multiple_of(STEPS_PER_IMPORT) {
+            self.import(team, machine);
         }
+        self.steps += 1;
+        std::thread::sleep(next_step.saturating_duration_since(Instant::now()));
     }
 
     fn run_agent(&mut self, team: &Deployment, machine: u8) {

@@ -39,6 +39,24 @@ impl Usage {
         usage
     }
 
+    /// Returns the median of each figure. A single sample says little, because indexing a document briefly
+    /// takes tens of megabytes.
+    pub(super) fn median(samples: &[Usage]) -> Usage {
+        let median = |figure: fn(&Usage) -> u64| {
+            let mut amounts: Vec<u64> = samples.iter().map(figure).collect();
+            amounts.sort_unstable();
+            amounts[amounts.len() / 2]
+        };
+        Usage {
+            memory_kib: median(|usage| usage.memory_kib),
+            node_memory_kib: median(|usage| usage.node_memory_kib),
+            threads: median(|usage| usage.threads),
+            open_files: median(|usage| usage.open_files),
+            stored_files: median(|usage| usage.stored_files),
+            disk_kib: median(|usage| usage.disk_kib),
+        }
+    }
+
     /// Ignores a process that has just exited.
     fn add_process(&mut self, directory: &Path) {
         let status = fs::read_to_string(directory.join("status")).unwrap_or_default();
