@@ -326,3 +326,17 @@ fn form_lists_the_columns_and_the_items_of_filters() {
     assert_eq!(items, [("Bern", true), ("Oslo", false)]);
     assert_eq!(form.table.settings.filters.unwrap()[0].settings.items, ["Oslo"]);
 }
+
+#[test]
+fn minimum_and_maximum_of_blank_cells_are_blank() {
+    let mut book = Book::with_rows(json!([
+        ["Shop", "Due", "Paid"],
+        ["Bern", null, null],
+        ["Oslo", 0, "2026-01-05"],
+        ["Oslo", null, null],
+    ]));
+    let values = json!([{"column": "Due", "function": "min"}, {"column": "Paid", "function": "max"}]);
+    let rows = json!([{"column": "Shop"}]);
+    book.run(json!({"do": "insert_pivot_table", "range": "A1", "rows": rows, "values": values}));
+    assert_eq!(book.shown()[1..], ["Bern||", "Oslo|0|2026-01-05", "Grand Total|0|2026-01-05"]);
+}

@@ -10,7 +10,7 @@ use foldhash::{HashMap, HashSet};
 use rustidocs_sheet::Cell;
 use rustidocs_sheet::data::pivot::syntax::Argument;
 use rustidocs_sheet::data::pivot::{
-    DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, ShowAs, Summarizing,
+    Aggregate, DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, ShowAs, Summarizing,
 };
 use rustidocs_sheet::format::format_value;
 use rustidocs_sheet::locale::Locale;
@@ -283,9 +283,21 @@ impl Summary<'_> {
         })
     }
 
+    /// Returns true if a value is blank in all records of a cell's row and column.
+    fn is_blank(&self, engine: &mut Engine, row: usize, col: usize, value: usize) -> Outcome<bool> {
+        let report = &self.report;
+        let records = report.common_records(engine, &report.rows.groups[row], &report.cols.groups[col])?;
+        Ok(records.iter().all(|record| report.measures.values.get(*record, value).is_blank()))
+    }
+
     fn result(&mut self, engine: &mut Engine, row: usize, col: usize, value: usize) -> Outcome<Value> {
         let Some(field) = self.table.values.get(value) else { return Ok("".into()) };
         let result = self.report.result(engine, row, col * self.table.values.len() + value)?;
+        // MIN and MAX return 0 for blank cells, which would look like a real amount, or a date in 1899.
+        let is_extreme = matches!(field.settings.function, Aggregate::Min | Aggregate::Max);
+        if is_extreme && matches!(result, Value::Number(0.0)) && self.is_blank(engine, row, col, value)? {
+            return Ok("".into());
+        }
         let (Value::Number(part), Some(show_as)) = (&result, field.settings.show_as) else {
             return Ok(result);
         };

@@ -134,16 +134,26 @@ impl Report {
         let measure = Measure { row: row % block.rows, col: col % block.cols };
         let row = &self.rows.groups[row / block.rows];
         let col = &self.cols.groups[col / block.cols];
-        let records = if row.records.len() <= col.records.len() {
-            self.cols.select(engine, col, &row.records)?
-        } else {
-            self.rows.select(engine, row, &col.records)?
-        };
+        let records = self.common_records(engine, row, col)?;
         if records.is_empty() {
             return Ok("".into());
         }
         let whole = self.whole(engine, row, col)?;
         self.measures.summarize(engine, measure, &records, &whole)
+    }
+
+    /// Returns the records that are in both a group of rows and a group of columns.
+    pub(super) fn common_records(
+        &self,
+        engine: &mut Engine,
+        row: &Group,
+        col: &Group,
+    ) -> Outcome<Vec<usize>> {
+        if row.records.len() <= col.records.len() {
+            self.cols.select(engine, col, &row.records)
+        } else {
+            self.rows.select(engine, row, &col.records)
+        }
     }
 
     fn whole<'a>(&'a self, engine: &mut Engine, row: &'a Group, col: &'a Group) -> Outcome<Cow<'a, [usize]>> {
