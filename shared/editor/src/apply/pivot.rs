@@ -149,13 +149,19 @@ fn extend_over_blank_rows(sheet: &Sheet, values: &Values, mut list: CellRange) -
     };
     let is_filled = |row: &usize| cols.clone().any(|col| sheet.cell_at(*row, col).is_some());
     let totals = total_rows(sheet, CellRange { last_row: Axis::Row.count() - 1, ..list });
+    let is_record = |row: &usize| !totals.contains(row);
     loop {
         let next = list.last_row + 2;
         let Some(last_row) = (next..).take_while(is_filled).last() else { return list };
         // This could be a label and its value.
         let is_pair = last_row == next && list.cols() <= 2;
-        let last_record = (list.first_row..=list.last_row).rfind(|row| !totals.contains(row));
-        if is_pair || Some(types(next)) != last_record.map(types) || types(next) == types(list.first_row) {
+        let Some(first) = (next..=last_row).find(is_record) else { return list };
+        let is_alike = match (list.first_row + 1..=list.last_row).rfind(is_record) {
+            Some(last_record) => types(first) == types(last_record),
+            // So far there is only a header. A single cell below it is a note.
+            None => cols.clone().filter(|col| sheet.cell_at(first, *col).is_some()).count() > 1,
+        };
+        if is_pair || !is_alike || types(first) == types(list.first_row) {
             return list;
         }
         list.last_row = last_row;

@@ -102,6 +102,7 @@ fn totals_above_their_records_are_left_out() {
         json!([["All", "items", "=C3+C4+C5+C6"]]),
         json!([["Average", null, "=AVERAGE(C4:C7)"], ["All", null, "=SUM(C4:C7)"]]),
         json!([["Gross", null, "=C3+C4"], ["Tax", null, "=C4*0.2"], ["Net", null, "=SUM(C5:C8)"]]),
+        json!([["Average", null, "=AVERAGE(C3:C5)"]]),
         json!([["Net", null, "=SUM(C4:C7)"], ["Tax", null, "=C2*0.2"]]),
     ] {
         assert_eq!(grand_total_with_rows_on_top(&rows), 4321, "{rows}");
@@ -136,6 +137,76 @@ fn sum_of_the_remaining_records_is_not_a_total() {
         Book::with_rows(json!([["Shop", "Item", "Sold", "After"], row(2), row(3), row(4), row(5)]));
     insert_pivot_table(&mut book);
     assert_eq!(grand_total(&book), 40);
+}
+
+/// Returns the grand total of a list with these rows below its header, after some commands have run.
+fn grand_total_after(commands: &[Value], rows: &Value) -> u64 {
+    let mut book = Book::with_rows(json!([["Shop", "Item", "Sold"]]));
+    book.run(set_values("A2", rows));
+    for command in commands {
+        book.run(command.clone());
+    }
+    insert_pivot_table(&mut book);
+    grand_total(&book)
+}
+
+#[test]
+fn list_continues_after_a_blank_row_next_to_its_header_or_a_total() {
+    let [oslo, rome] = [json!(["Oslo", "tea", 1]), json!(["Rome", "tea", 20])];
+    let total = |formula: &str| json!(["All", null, formula]);
+    for (rows, expected) in [
+        (json!([[], oslo, rome]), 21),
+        (json!([total("=SUM(C4:C5)"), [], oslo, rome]), 21),
+        (json!([total("=SUM(C3:C4)"), oslo, rome, [], total("=SUM(C7:C8)"), oslo, rome]), 42),
+    ] {
+        assert_eq!(grand_total_after(&[], &rows), expected, "{rows}");
+    }
+}
+
+#[test]
+fn table_keeps_all_sections_of_a_list_with_subtotals() {
+    let [oslo, rome] = [json!(["Oslo", "tea", 1]), json!(["Rome", "tea", 20])];
+    let rows = json!([oslo, rome, [null, null, "=SUM(C2:C3)"], oslo, rome, [null, null, "=SUM(C5:C6)"]]);
+    assert_eq!(grand_total_after(&[json!({"do": "make_table", "range": "A1"})], &rows), 42);
+}
+
+#[test]
+fn sorting_leaves_totals_above_their_records() {
+    let rows = json!([
+        ["Shop", "Item", "Sold"],
+        ["North", null, "=SUM(C3:C4)"],
+        ["Oslo", "tea", 20],
+        ["Bern", "tea", 1],
+        ["South", null, "=SUM(C6:C7)"],
+        ["Rome", "tea", 4000],
+        ["Lima", "tea", 300],
+    ]);
+    let first_section = ["North 21", "Bern 1", "Oslo 20", "South 4300", "Rome 4000", "Lima 300"];
+    let second_section = ["North 21", "Oslo 20", "Bern 1", "South 4300", "Lima 300", "Rome 4000"];
+    for (cell, expected) in [
+        ("A1", first_section),
+        ("A2", first_section),
+        ("A4", first_section),
+        ("A5", second_section),
+        ("A7", second_section),
+    ] {
+        let mut book = Book::with_rows(rows.clone());
+        book.run(json!({"do": "sort", "range": cell, "header": true, "by": [{"column": "Sold"}]}));
+        let values = book.values();
+        let sheet = book.sheet("Sheet1");
+        let text = |row, col| values.display_text(sheet, sheet.key_at(row, col).unwrap());
+        let shown = Vec::from_iter((1..=6).map(|row| format!("{} {}", text(row, 0), text(row, 2))));
+        assert_eq!(shown, expected, "sorted at {cell}");
+    }
+}
+
+#[test]
+fn column_that_is_calculated_from_the_total_does_not_hide_records() {
+    let record = json!(["Oslo", "tea", "=2*5", "=C$2*0.01"]);
+    let header = json!(["Shop", "Item", "Sold", "Fee"]);
+    let mut book = Book::with_rows(json!([header, ["Total", null, "=SUM(C3:C5)"], record, record, record]));
+    insert_pivot_table(&mut book);
+    assert_eq!(grand_total(&book), 30);
 }
 
 #[test]

@@ -73,12 +73,7 @@ impl Workbook {
             && is_text(sheet, list, first + 1)
             && !is_text(sheet, list, first + 2);
         list.first_row = first + usize::from(is_title);
-        let mut end = self.without_totals(sheet, CellRange { last_row: last, ..list }).last_row;
-        // A range that starts below the first total belongs to another section.
-        let below = (end + 1..=last).flat_map(|row| self.ranges_in_row(sheet, list, row));
-        end = below
-            .filter(|it| it.rows() > 1 && it.first_row > end + 1 && it.last_row < last)
-            .fold(end, |end, it| end.max(it.last_row));
+        let mut end = self.without_final_totals(sheet, CellRange { last_row: last, ..list }).last_row;
         while end > list.first_row && self.is_summary_row(sheet, list, end) {
             end -= 1;
         }

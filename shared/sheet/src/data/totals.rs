@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use super::pivot::source::leading_total_rows;
 use crate::formula::scan::{FormulaToken, scan};
 use crate::{Axis, Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
@@ -38,6 +39,17 @@ impl Workbook {
         CellRange { last_row: last_row.max(list.first_row), ..list }
     }
 
+    /// Like [`Self::without_totals`], but keeps every section of a list with subtotals.
+    pub(crate) fn without_final_totals(&self, sheet: &Sheet, list: CellRange) -> CellRange {
+        let end = self.without_totals(sheet, list).last_row;
+        // A range that starts below the first total belongs to another section.
+        let below = (end + 1..=list.last_row).flat_map(|row| self.ranges_in_row(sheet, list, row));
+        let last_row = below
+            .filter(|it| it.rows() > 1 && it.first_row > end + 1 && it.last_row < list.last_row)
+            .fold(end, |end, it| end.max(it.last_row));
+        CellRange { last_row, ..list }
+    }
+
     /// Returns true if a total merely stands next to a record, which continues the columns that it adds up.
     fn is_beside_record(&self, sheet: &Sheet, total: Position) -> bool {
         let ranges = self.formula_at(sheet, total).map(|it| referenced_ranges(&it)).unwrap_or_default();
@@ -65,15 +77,21 @@ impl Workbook {
         (list.first_row + 1..=list.last_row).rev().take(TOTAL_ROWS_MAX).take_while(is_total).count()
     }
 
-    /// Returns the block of rows surrounding the given row, stopping at any total or subtotal.
+    /// Returns the block of rows surrounding the given row, stopping at any total or subtotal. A total
+    /// that is above its records belongs to the block below it, and so does a header directly above that.
     pub fn section(&self, sheet: &Sheet, list: CellRange, row: usize) -> CellRange {
         // The list may be very sparse.
         let places =
             sheet.formulas().filter_map(|(key, _)| sheet.position(key)).filter(|at| list.contains(*at));
+        let leading = leading_total_rows(sheet, list);
         let totals: BTreeSet<usize> = places
             .filter(|&(row, col)| self.is_total(sheet, Position { row, col }, list))
             .map(|(row, _)| row)
+            .chain(leading.iter().copied())
             .collect();
+        let is_heading =
+            |row: usize| leading.contains(&row) || row == list.first_row && leading.contains(&(row + 1));
+        let row = (row..).find(|row| !is_heading(*row)).unwrap_or(row);
         let below = totals.range(row..).next().filter(|total| **total > row.max(list.first_row));
         let last_row = below.map_or_else(|| self.without_totals(sheet, list).last_row, |total| total - 1);
         let above = totals.range(..last_row).next_back();

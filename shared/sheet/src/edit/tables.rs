@@ -27,7 +27,7 @@ impl SheetDocument {
     /// not exist or the document is corrupt.
     pub fn create_table(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, range, "")?;
-        let range = self.workbook.without_totals(self.sheet(sheet)?, range);
+        let range = self.workbook.without_final_totals(self.sheet(sheet)?, range);
         let tables: usize = self.workbook.sheets().iter().map(|sheet| sheet.tables.len()).sum();
         if tables >= TABLES_MAX || self.workbook.names.len() >= SHEET_NAMES_MAX {
             return Err(EditError::TooLarge);

@@ -12,7 +12,7 @@ use crate::formula::stored::{self, references};
 use crate::{Axis, Cell, CellInput, CellRange, Position, Sheet};
 
 /// The words that label a row as a total, as in `Oslo Total`.
-const TOTAL_WORDS: [&str; 4] = ["total", "totals", "subtotal", "sum"];
+const TOTAL_WORDS: [&str; 6] = ["total", "totals", "subtotal", "sum", "average", "count"];
 
 /// The functions that add up a range.
 const SUM_FUNCTIONS: [&str; 6] = ["SUM", "SUMIF", "SUMIFS", "SUMPRODUCT", "SUBTOTAL", "AGGREGATE"];
@@ -69,6 +69,16 @@ pub fn total_rows(sheet: &impl SourceSheet, list: CellRange) -> BTreeSet<usize> 
     finder.totals
 }
 
+/// Returns the [total rows](total_rows) that are above the rows they summarize, like a section's heading.
+pub(crate) fn leading_total_rows(sheet: &impl SourceSheet, list: CellRange) -> BTreeSet<usize> {
+    let reads_below = |at: &Position| {
+        sheet.references(*at).iter().any(|range| range.overlaps(&list) && range.first_row > at.row)
+    };
+    let formulas = sheet.formula_cells(list).into_iter();
+    let rows: BTreeSet<usize> = formulas.filter(reads_below).map(|at| at.row).collect();
+    if rows.is_empty() { rows } else { &rows & &total_rows(sheet, list) }
+}
+
 /// Extends a list to the bottom of its sheet, so that it gains new rows. Returns `None` if one of the
 /// `filled` cells would then be taken for part of a record.
 pub fn open_ended(
@@ -104,8 +114,12 @@ impl<S: SourceSheet> TotalFinder<'_, S> {
 
     /// Returns true if a formula that only reads rows above it, or only rows below it, is a total of them.
     fn summarizes(&self, at: Position, read: CellRange) -> bool {
-        if self.cells(at.row, read.first_col..=read.last_col).all(|cell| cell == SourceCell::Number) {
-            // The formula only stands next to a record.
+        let has_amount = |col: usize| {
+            let cell = self.sheet.content(Position { col, ..at });
+            col != at.col && matches!(cell, SourceCell::Number | SourceCell::Other)
+        };
+        if (read.first_col..=read.last_col).all(has_amount) {
+            // The formula only stands next to the row's own amounts, which decide what the row is.
             return false;
         }
         let is_sum = self.sheet.formula(at).is_some_and(calls_sum);
