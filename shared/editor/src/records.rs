@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
+use rustidocs_sheet::data::pivot::source::total_rows;
 use rustidocs_sheet::{
     Axis, Cell, CellInput, CellRange, Position, Sheet, SheetDocument, SheetTable, Workbook, formula,
 };
@@ -71,6 +72,8 @@ pub struct RecordList<'w> {
     pub sheet: &'w Sheet,
     /// The range and the column names. A plain list has no name.
     pub table: SheetTable,
+    /// The rows that a pivot table would leave out as totals. Every data row of a named table is a record.
+    totals: BTreeSet<usize>,
 }
 
 /// Where new records go.
@@ -89,6 +92,11 @@ struct ListEnd {
 pub struct ColumnIndex(HashMap<String, BTreeSet<usize>>);
 
 impl<'w> RecordList<'w> {
+    fn new(workbook: &'w Workbook, sheet: &'w Sheet, table: SheetTable) -> RecordList<'w> {
+        let totals = if table.name.is_empty() { total_rows(sheet, table.range) } else { BTreeSet::new() };
+        RecordList { workbook, sheet, table, totals }
+    }
+
     /// Finds a list by its table name, its sheet's name, or an address inside it.
     ///
     /// # Errors
@@ -127,7 +135,7 @@ impl<'w> RecordList<'w> {
         let message =
             "no such table: use a table name, the name of a sheet with a list, or a cell in the list";
         let (sheet, table) = found.ok_or_else(|| reject(ErrorCode::NoTable, message))?;
-        Ok(RecordList { workbook, sheet, table })
+        Ok(RecordList::new(workbook, sheet, table))
     }
 
     /// Returns the positions of the records. Blank rows are skipped, even if they have column formulas.
@@ -216,7 +224,8 @@ impl<'w> RecordList<'w> {
     }
 
     fn is_subtotal(&self, row: usize) -> bool {
-        self.table.name.is_empty() && self.workbook.is_summary_row(self.sheet, self.table.range, row)
+        self.totals.contains(&row)
+            || self.table.name.is_empty() && self.workbook.is_summary_row(self.sheet, self.table.range, row)
     }
 
     fn end(&self) -> ListEnd {
@@ -394,11 +403,9 @@ pub(crate) fn append_rows(
     let scope = SheetScope::new(workbook, sheet)?;
     let list = match table {
         Some(name) => Some(RecordList::find(&scope, name)?),
-        None => main_list(workbook, scope.sheet, cols)?.map(|table| RecordList {
-            workbook,
-            sheet: scope.sheet,
-            table,
-        }),
+        None => {
+            main_list(workbook, scope.sheet, cols)?.map(|table| RecordList::new(workbook, scope.sheet, table))
+        }
     };
     let mut end = list.as_ref().map(RecordList::end).unwrap_or_default();
     user.bounds.check_cells(rows.len() * cols.max(end.model.map_or(0, |it| it.cols())))?;

@@ -53,6 +53,7 @@ fn appended_row_joins_the_list_that_a_user_would_choose() {
         ("a,b,,rate,2;x,1,,tax,3", Ok("a,b,,rate,2;x,1,,tax,3;new,9")),
         ("a,b,c;x,1,=B2*2;,,=B3*2", Ok("a,b,c;x,1,=B2*2;new,9,=B3*2;,,=B4*2")),
         ("a,b;x,1;;c,d;y,2", Err("ambiguous")),
+        ("a,b;All,=SUM(B3:B4);x,1;y,2", Err("ambiguous")),
         ("a,b;;x,1;y,2;Total,=SUM(B3:B4)", Ok("a,b;;x,1;y,2;new,9;Total,=SUM(B3:B5)")),
         ("a,b,,=SUM(B2:B3);x,1;y,2", Ok("a,b,,=SUM(B2:B4);x,1;y,2;new,9")),
         ("a,b;x,1;Total,1", Ok("a,b;x,1;new,9;Total,1")),
@@ -192,6 +193,12 @@ fn titles_and_subtotals_are_not_records() {
         ("Budget;a,2025,2026;x,1,2", &[2]),
         ("Budget,2026;a,b,c;x,1,2", &[2]),
         ("a,b,c;x,1,=B2;y,2,=C2+B3;Closing,,=C3", &[1, 2]),
+        ("a,b;All,=SUM(B3:B4);x,1;y,2", &[2, 3]),
+        ("a,b;North,=SUM(B3:B4);x,1;y,2;South,=SUM(B6:B7);p,3;q,4", &[2, 3, 5, 6]),
+        ("a,b;All,=B3+B6;North,=SUM(B4:B5);x,1;y,2;South,=SUM(B7:B8);p,3;q,4", &[3, 4, 6, 7]),
+        ("a,b;Count,=COUNT(B3:B4);x,1;y,2", &[2, 3]),
+        // A balance that runs upward, as in a bank statement, reads the rows below without being a total.
+        ("a,b,c;x,1,=C3+B2;y,2,=C4+B3;z,3,=B4", &[1, 2, 3]),
     ] {
         let fixture = sheet(layout, None);
         let list =
