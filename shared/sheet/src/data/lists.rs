@@ -41,25 +41,43 @@ impl Workbook {
     }
 
     /// Returns true if a block has the same kinds of values as the list above it. Text alone proves nothing,
-    /// unless the gap was left by a row of a neighboring list.
+    /// unless the gap was left by a row of a neighboring list. The records of a total on top also continue it.
     fn continues(&self, sheet: &Sheet, list: CellRange, block: CellRange, is_gap_filled: bool) -> bool {
         let last = self.trim_list(sheet, list);
+        let has_own_header = sheet.has_header(block)
+            && !(block.first_row..=block.last_row).take(2).all(|row| is_text(sheet, block, row));
+        if !has_own_header && self.is_total_above(sheet, list, list.last_row, block.first_row) {
+            return true;
+        }
         // The block may start with a section heading.
         let first_row =
             block.first_row + usize::from(block.cols() > 1 && is_label(sheet, block, block.first_row));
-        let pair = |col| sheet.cell_at(last.last_row, col).zip(sheet.cell_at(first_row, col));
         let follows_header = last.rows() == 1
             && sheet.has_header(last)
             && block.cols() > 1
             && (is_gap_filled
                 || block.first_row == list.last_row + 2 && (block.rows() > 1 || !sheet.has_header(block)))
-            && (!sheet.has_header(block)
-                || (block.first_row..=block.last_row).take(2).all(|row| is_text(sheet, block, row)))
+            && !has_own_header
             && !self.is_summary_row(sheet, list.bounding_union(&block), first_row);
-        let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
-        let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
-        let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
-        is_alike && (has_values || is_gap_filled) || follows_header
+        let is_like_last_record = |row: usize| {
+            let pair = |col| sheet.cell_at(last.last_row, col).zip(sheet.cell_at(row, col));
+            let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
+            let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
+            let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
+            is_alike && (has_values || is_gap_filled)
+        };
+        let starts_with_total = self.is_total_above(sheet, block, first_row, first_row + 1);
+        is_like_last_record(first_row)
+            || starts_with_total && is_like_last_record(first_row + 1)
+            || follows_header
+    }
+
+    /// Returns true if a row of a list summarizes several rows below it, which include `record_row`.
+    fn is_total_above(&self, sheet: &Sheet, list: CellRange, row: usize, record_row: usize) -> bool {
+        let record = CellRange { first_row: record_row, last_row: record_row, ..list };
+        let reads_record =
+            |read: &CellRange| read.rows() > 1 && read.first_row > row && read.overlaps(&record);
+        self.ranges_in_row(sheet, list, row).iter().any(reads_record)
     }
 
     /// Removes the title above a list, and the totals and notes below it.
