@@ -41,7 +41,7 @@ impl Workbook {
     }
 
     /// Returns true if a block has the same kinds of values as the list above it. Text alone proves nothing,
-    /// unless the gap was left by a row of a neighboring list. The records of a total on top also continue it.
+    /// unless the gap was left by a row of a neighboring list. A total on top is continued by its records.
     fn continues(&self, sheet: &Sheet, list: CellRange, block: CellRange, is_gap_filled: bool) -> bool {
         let last = self.trim_list(sheet, list);
         let has_own_header = sheet.has_header(block)
