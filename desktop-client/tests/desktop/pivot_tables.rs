@@ -52,6 +52,15 @@ fn pivot_tables_with_charts_are_built_in_both_apps() {
     ana.click("jam");
     cleo.call("showSheet", json!({ "name": "Sheet2", "cells": { "B4": "$15.00" } }));
 
+    // Ana turns the value into a calculated field, and Cleo turns it back.
+    ana.click("Formula on column sums: Sold");
+    ana.type_text("Double = Sold * 2");
+    ana.press(&["Return"]);
+    cleo.call("showSheet", json!({ "name": "Sheet2", "cells": { "B1": "Double", "B4": "30.00" } }));
+    ana.shot("calculated-field");
+    cleo.call("removeFormula", json!({}));
+    ana.wait_for_label("Summarize by");
+
     ana.click("Insert chart");
     ana.wait_for("the chart appears", |screen| screen.has_description("Sum of Sold, Column, 1 series"));
     ana.press(&["Return"]);

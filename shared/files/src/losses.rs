@@ -70,6 +70,8 @@ pub enum LossKind {
     Links,
     /// Pivot tables. Their values are kept.
     PivotTables,
+    /// The results of pivot tables that were not refreshed after their data changed. They are recalculated.
+    OutdatedPivotResults,
     /// Rotated text, patterns, gradients and diagonal borders in cells.
     CellDetails,
     /// Sparklines.
@@ -241,6 +243,10 @@ impl LossKind {
             LossKind::PivotTables => msgid_plural(
                 "{count} pivot table (converted to values)",
                 "{count} pivot tables (converted to values)",
+            ),
+            LossKind::OutdatedPivotResults => msgid_plural(
+                "out-of-date results of {count} pivot table (recalculated)",
+                "out-of-date results of {count} pivot tables (recalculated)",
             ),
             LossKind::Tables => {
                 msgid_plural("{count} table (converted to a range)", "{count} tables (converted to ranges)")

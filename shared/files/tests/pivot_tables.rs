@@ -247,26 +247,95 @@ fn imported_pivot_table_without_cells_is_calculated_if_it_has_room() {
     assert_eq!(losses.count(LossKind::PivotTables), 1);
 }
 
-#[test]
-fn imported_pivot_table_keeps_its_values_if_ours_would_differ() {
-    let ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
-    // The data changes after the last refresh.
-    let mut original = zip::ZipArchive::new(Cursor::new(to_xlsx(&ours).0)).unwrap();
-    let mut stale = zip::ZipWriter::new(Cursor::new(Vec::new()));
+/// Copies a file, and passes the path and the XML of each part through `edit`. Adds the parts in `added`.
+fn rewrite(file: &[u8], added: &[(&str, &str)], edit: impl Fn(&str, String) -> String) -> Vec<u8> {
+    let mut original = zip::ZipArchive::new(Cursor::new(file)).unwrap();
+    let mut copy = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut write = |name: &str, xml: &str| {
+        copy.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        copy.write_all(xml.as_bytes()).unwrap();
+    };
     for index in 0..original.len() {
         let mut part = original.by_index(index).unwrap();
         let name = part.name().unwrap().into_owned();
         let mut xml = String::new();
         part.read_to_string(&mut xml).unwrap();
-        if name.ends_with("/sheet1.xml") {
-            xml = xml.replace("<v>13</v>", "<v>14</v>");
+        if added.iter().all(|(path, _)| *path != name) {
+            write(&name, &edit(&name, xml));
         }
-        stale.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
-        stale.write_all(xml.as_bytes()).unwrap();
     }
+    for (name, xml) in added {
+        write(name, xml);
+    }
+    copy.finish().unwrap().into_inner()
+}
 
-    let (document, losses) = open(&stale.finish().unwrap().into_inner());
-    assert!(!is_live(&document));
+/// Imports the sales by shop, after the last amount has changed from 13 to 14 without a refresh. `cached` are
+/// the amounts in the pivot cache.
+fn open_after_edit(cached: &[u32]) -> (SheetDocument, Losses) {
+    let ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+    let records = String::from_iter(cached.iter().map(|sold| format!(r#"<r><m/><m/><n v="{sold}"/></r>"#)));
+    let records = format!("<pivotCacheRecords>{records}</pivotCacheRecords>");
+    let relationships = r#"<Relationships><Relationship Id="rId1" Target="pivotCacheRecords1.xml"
+        Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/pivotCacheRecords"/>
+        </Relationships>"#;
+    let added = [
+        ("xl/pivotCache/pivotCacheRecords1.xml", &*records),
+        ("xl/pivotCache/_rels/pivotCacheDefinition1.xml.rels", relationships),
+    ];
+    open(&rewrite(&to_xlsx(&ours).0, &added, |name, xml| {
+        if name.ends_with("/sheet1.xml") { xml.replace("<v>13</v>", "<v>14</v>") } else { xml }
+    }))
+}
+
+#[test]
+fn outdated_pivot_table_is_refreshed_and_reported() {
+    let (document, losses) = open_after_edit(&[1, 2, 4, 13]);
+    assert!(is_live(&document));
+    assert_eq!(shown(&document).last().unwrap(), "Grand Total|21");
+    assert_eq!(losses.descriptions(), ["out-of-date results of 1 pivot table (recalculated)"]);
+}
+
+#[test]
+fn imported_pivot_table_keeps_its_values_if_ours_would_differ_for_another_reason() {
+    // The cache is empty, or is up to date, or has a record that was deleted from the sheet.
+    for cached in [&[][..], &[1, 2, 4, 14], &[1, 2, 4, 6, 7]] {
+        let (document, losses) = open_after_edit(cached);
+        assert!(!is_live(&document), "{cached:?}");
+        assert_eq!(losses.count(LossKind::PivotTables), 1);
+        assert_eq!(shown(&document).last().unwrap(), "Grand Total|20");
+    }
+}
+
+#[test]
+fn imported_calculated_field_stays_live() {
+    let field = r#"<cacheField name="Tax" formula="Sold *25%" databaseField="0"/></cacheFields>"#;
+    let file = rewrite(&foreign_file(&[]), &[], |_, xml| {
+        xml.replace("</cacheFields>", field)
+            .replace("</pivotFields>", r#"<pivotField dataField="1"/></pivotFields>"#)
+            .replace(r#"name="Sum of Sold" fld="2""#, r#"name="Sum of Tax" fld="3""#)
+    });
+    let (document, losses) = open(&file);
+    assert!(is_live(&document) && losses.is_empty());
+    assert_eq!(
+        shown(&document),
+        ["Shop|Sum of Tax", "Bern|0.50", "Oslo|1.25", "Rome|3.25", "Grand Total|5.00"]
+    );
+
+    let (file, losses) = to_xlsx(&document);
     assert_eq!(losses.count(LossKind::PivotTables), 1);
-    assert_eq!(shown(&document), shown(&ours));
+    assert_eq!(shown(&open(&file).0), shown(&document));
+}
+
+#[test]
+fn pivot_table_stays_live_if_its_chart_has_an_item_for_empty_rows() {
+    let mut ours = with_pivot_table(json!({"rows": [{"column": "Shop"}], "values": [{"column": "Sold"}]}));
+    run(&mut ours, json!({"do": "type", "cell": "C6", "text": "0"}));
+    run(&mut ours, json!({"do": "insert_chart", "range": "Sheet2!A1"}));
+    assert_eq!(shown(&ours)[4], "(blank)|0");
+
+    let file = rewrite(&to_xlsx(&ours).0, &[], |_, xml| xml.replace(r#"<c r="C6"><v>0</v></c>"#, ""));
+    let (document, _) = open(&file);
+    assert!(is_live(&document));
+    assert_eq!(shown(&document)[4], "Grand Total|20");
 }

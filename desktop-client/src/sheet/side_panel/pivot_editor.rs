@@ -91,6 +91,7 @@ pub(in crate::sheet) enum FieldEdit {
     Descending(bool),
     SortBy(Option<usize>),
     Function(Aggregate),
+    Formula(Option<String>),
     ShowAs(Option<ShowAs>),
     /// Includes or excludes an item.
     Item(String, bool),
@@ -267,9 +268,10 @@ fn edit_group(PivotGroup { settings, .. }: &mut PivotGroup, edit: FieldEdit) {
 
 fn edit_value(PivotValue { settings, .. }: &mut PivotValue, edit: FieldEdit) {
     // The heading and the number format were chosen for the previous settings.
-    let kept = Summarizing { name: None, number_format: None, ..*settings };
+    let kept = Summarizing { name: None, number_format: None, ..settings.clone() };
     match edit {
         FieldEdit::Function(function) => *settings = Summarizing { function, ..kept },
+        FieldEdit::Formula(formula) => *settings = Summarizing { formula, ..kept },
         FieldEdit::ShowAs(show_as) => *settings = Summarizing { show_as, ..kept },
         _ => {}
     }
@@ -341,7 +343,11 @@ impl PivotEditor {
         let function =
             FUNCTIONS.iter().find(|(own, _)| *own == settings.function).map_or("", |(_, name)| tr(name));
         let column = self.source_column(column).map_or("", |column| &column.name);
-        settings.name.clone().unwrap_or_else(|| format!("{function}: {column}"))
+        settings
+            .name
+            .clone()
+            .or_else(|| settings.formula.clone())
+            .unwrap_or_else(|| format!("{function}: {column}"))
     }
 
     /// Returns a list's title, and the menu that adds a field to it.
@@ -418,7 +424,18 @@ impl Card<'_> {
             FieldEdit::Function,
         );
         let share = self.choice(tr("Show as"), (&translated(SHARES), &settings.show_as), FieldEdit::ShowAs);
-        self.frame([side_by_side(&function, &share)])
+        let choices = if settings.formula.is_some() { share } else { side_by_side(&function, &share) };
+        self.frame([choices, self.formula(settings.formula.as_deref().unwrap_or_default())])
+    }
+
+    fn formula(&self, formula: &str) -> gtk::Widget {
+        let label = tr("Formula on column sums");
+        let change = self.handler(FieldEdit::Formula);
+        let input = entry(&format!("{label}: {}", self.name()), formula, move |entry| {
+            change(Some(entry.text().trim().to_owned()).filter(|text| !text.is_empty()));
+        });
+        input.set_placeholder_text(Some(tr("Margin = Profit / Sales")));
+        labeled(label, &input)
     }
 
     fn for_filter(&self, settings: &ItemFilter, editor: &PivotEditor) -> gtk::Widget {

@@ -52,6 +52,15 @@ await serve({
     await shows(page, 'B4', '$11.00')
   },
 
+  async removeFormula () {
+    await page.getByLabel('Summarize by: Sold').waitFor({ state: 'detached' })
+    await screenshots(page, 'web-calculated-field')
+    const formula = page.getByLabel('Formula on column sums: Sold')
+    await formula.fill('')
+    await formula.press('Enter')
+    await shows(page, 'B4', '$15.00')
+  },
+
   async buildByQuarter () {
     await showSheet({ name: 'Sheet1', cells: { A2: 'Oslo' } })
     await cell(page, 'A2').click()

@@ -374,6 +374,12 @@ export const messages = {
       links: (count: number) => trn('{count} link', '{count} links', count),
       pivot_tables: (count: number) =>
         trn('{count} pivot table (converted to values)', '{count} pivot tables (converted to values)', count),
+      outdated_pivot_results: (count: number) =>
+        trn(
+          'out-of-date results of {count} pivot table (recalculated)',
+          'out-of-date results of {count} pivot tables (recalculated)',
+          count,
+        ),
       chart_details: () => tr('chart trendlines, error bars, lines across gaps, custom labels, or linked titles'),
       external_links: () => tr('links to other files (last known values kept on hidden sheets)'),
       sheet_ranges: () => tr('references to a range of sheets (sheets added later are not included)'),

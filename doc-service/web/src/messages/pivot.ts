@@ -40,6 +40,8 @@ export const pivot = {
     var: tr('Variance'),
     varp: tr('Variance (population)'),
   },
+  formula: tr('Formula on column sums'),
+  formulaExample: tr('Margin = Profit / Sales'),
   showAs: tr('Show as'),
   shares: {
     '': tr('Value'),

@@ -187,7 +187,7 @@ export type PivotItem = { value: string, label: string, is_included: boolean, };
 
 export type PivotTotals = { subtotals: boolean, row: boolean, column: boolean, };
 
-export type PivotValue = { column: ColumnRef, function: Aggregate, show_as?: ShowAs | null, name?: string | null, number_format?: string | null, };
+export type PivotValue = { column: ColumnRef, function: Aggregate, formula?: string | null, show_as?: ShowAs | null, name?: string | null, number_format?: string | null, };
 
 export type RangeRef = [CellRef, CellRef] | string;
 

@@ -148,6 +148,8 @@ impl<'a> PivotSource<'a> {
         let mut table = PivotTable { totals: totals.unwrap_or_default(), ..PivotTable::default() };
         for (index, PivotValue { column, mut settings }) in values.into_iter().flatten().enumerate() {
             let col = self.column(&column, "values", index)?;
+            settings.formula.take_if(|formula| formula.trim().is_empty());
+            self.check_formula(&settings).map_err(|error| error.at(&format!("/values/{index}/formula")))?;
             settings.number_format =
                 settings.number_format.take().or_else(|| self.result_format(col, &settings));
             table.values.push(Field { col, settings });
@@ -180,6 +182,19 @@ impl<'a> PivotSource<'a> {
     fn column(&mut self, column: &ColumnRef, list: &str, index: usize) -> Result<usize, CommandRejection> {
         EditError::check_limit(index, PIVOT_FIELDS_MAX)?;
         self.columns.column(column).map_err(|error| error.at(&format!("/{list}/{index}/column")))
+    }
+
+    fn check_formula(&mut self, settings: &Summarizing) -> Result<(), CommandRejection> {
+        if settings.formula.is_none() {
+            return Ok(());
+        }
+        let message = "the formula must be like `Margin = Profit / Sales`, where each column stands for its \
+                       sum. It can call IF, IFERROR, ABS and ROUND";
+        let field = settings.calculated().ok_or_else(|| reject(ErrorCode::Invalid, message))?;
+        for name in field.columns {
+            self.columns.column(&ColumnRef::Name { name })?;
+        }
+        Ok(())
     }
 
     /// Returns the cell with a column's first number.

@@ -1,9 +1,10 @@
 //! Pivot tables, from commands to displayed cells.
 //!
 //! [`commands`] has examples, and [`oracle`] compares random pivot tables with a naive calculation.
-//! [`totals`] covers lists that have totals of their own.
+//! [`totals`] covers lists that have totals of their own, and [`calculated`] covers calculated fields.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod calculated;
 mod commands;
 mod oracle;
 mod totals;

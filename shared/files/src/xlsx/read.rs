@@ -219,7 +219,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     book.sheets.extend(linked);
     book.names = names;
     let pivots = pivot::read_definitions(&mut package, &parts, &book)?;
-    let live = pivot::make_live(&mut book, &pivots, &copies);
+    let live = pivot::make_live(&mut package, &mut book, &pivots, &copies, &mut losses);
     losses.add(LossKind::PivotTables, package.count("xl/pivotTables/pivotTable").saturating_sub(live));
     losses.add_if(LossKind::SheetRanges, scope.has_sheet_ranges.get());
     Ok((book, losses))

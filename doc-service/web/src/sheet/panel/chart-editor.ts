@@ -110,7 +110,9 @@ export class ChartEditor implements PanelEditor {
       h(
         'div',
         { class: 'chart-fields' },
-        ...text.bounds.map((label, end) => textField(label, String(bounds[end] ?? ''), it => changeBound(end, it), 'number')),
+        ...text.bounds.map((label, end) =>
+          textField(label, String(bounds[end] ?? ''), it => changeBound(end, it), { type: 'number' }),
+        ),
       ),
     ]
   }

@@ -4,8 +4,14 @@ import { type Child, fill, h } from '../../ui/dom'
 import { dropdown, type Options, withLabel } from '../../ui/panel'
 
 /** Creates a text field that is applied by Enter, or when the user leaves it. */
-export function textField(label: string, value: string, apply: (text: string) => void, type = 'text'): HTMLElement {
-  const input = h('input', { type, value, step: 'any', maxlength: 200, autocomplete: 'off', 'data-key': label })
+export function textField(
+  label: string,
+  value: string,
+  apply: (text: string) => void,
+  attributes: Record<string, string> = {},
+): HTMLElement {
+  const defaults = { type: 'text', step: 'any', maxlength: 200, autocomplete: 'off', 'data-key': label }
+  const input = h('input', { ...defaults, ...attributes, value })
   input.addEventListener('change', () => apply(input.value.trim()))
   return withLabel(label, input)
 }

@@ -176,9 +176,14 @@ export class PivotEditor implements PanelEditor {
       this.draw(form)
     }
     const { summarizeBy, showAs } = text
+    const label = `${text.formula}: ${name}`
+    const attributes = { placeholder: text.formulaExample, 'aria-label': label, 'data-key': label }
+    const formula = textField(text.formula, value.formula ?? '', it => change({ formula: it || null }), attributes)
     return [
-      choice(summarizeBy, optionsOf(text.functions), value.function, it => change({ function: it }), `${summarizeBy}: ${name}`),
+      !value.formula &&
+        choice(summarizeBy, optionsOf(text.functions), value.function, it => change({ function: it }), `${summarizeBy}: ${name}`),
       choice(showAs, optionsOf(text.shares), value.show_as ?? '', it => change({ show_as: it || null }), `${showAs}: ${name}`),
+      h('div', {}, formula),
     ]
   }
 
@@ -215,7 +220,7 @@ const sourceColumn = (form: PivotForm, column: ColumnRef): SourceColumn | undefi
   form.columns.find(other => JSON.stringify(other.column) === JSON.stringify(column))
 
 const valueName = (form: PivotForm, value: PivotValue): string =>
-  value.name ?? `${text.functions[value.function]}: ${sourceColumn(form, value.column)?.name ?? ''}`
+  value.name ?? value.formula ?? `${text.functions[value.function]}: ${sourceColumn(form, value.column)?.name ?? ''}`
 
 function addField({ table }: PivotForm, list: List, { column, function: aggregate, has_dates }: SourceColumn): void {
   const by = has_dates ? 'month' : null

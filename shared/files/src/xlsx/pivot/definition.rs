@@ -1,15 +1,18 @@
 //! Reads the definitions of pivot tables. Functions return `None` for a feature that we do not have.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use rustidocs_sheet::data::pivot::calculated::CalculatedField;
 use rustidocs_sheet::data::pivot::source::open_ended;
 use rustidocs_sheet::data::pivot::{
     DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, PivotTotals, Summarizing,
 };
 use rustidocs_sheet::exchange::imported_workbook::{ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{CellInput, CellRange, Position};
+use shared::limits::PIVOT_FIELDS_MAX;
 
-use super::{FUNCTIONS, SHARES, VALUES_FIELD};
+use super::cache::ColumnSummary;
+use super::{FUNCTIONS, SHARES, VALUES_FIELD, entries, read_root};
 use crate::FileError;
 use crate::element::Element;
 use crate::package::{Package, flag, number};
@@ -34,6 +37,10 @@ pub(in crate::xlsx) struct FilePivotTable {
     pub(super) range: CellRange,
     /// The first cell with a result.
     pub(super) first_result: Position,
+    /// The path of its cache's definition.
+    pub(super) cache: String,
+    /// The current content of the columns that it summarizes, each with the index of its field in the cache.
+    pub(super) summaries: Vec<(usize, ColumnSummary)>,
     table: PivotTable,
     /// The name of the sheet with its data, and those cells.
     source: (String, CellRange),
@@ -82,8 +89,9 @@ pub(in crate::xlsx) fn read_definitions(
                 caches.insert(cache.target.clone(), root);
             }
             let definition = read_root(package, &relation.target, "pivotTableDefinition")?;
-            if let Some((definition, cache)) = definition.as_ref().zip(caches[&cache.target].as_ref()) {
-                found.extend(Reader::new(book, definition, cache, &formats).and_then(|it| it.read(sheet)));
+            if let Some((definition, root)) = definition.as_ref().zip(caches[&cache.target].as_ref()) {
+                let reader = Reader::new(book, definition, root, &formats);
+                found.extend(reader.and_then(|reader| reader.read(sheet, cache.target)));
             }
         }
     }
@@ -107,17 +115,6 @@ fn extend_sources(pivots: &mut [FilePivotTable], book: &ImportedWorkbook) {
             *source = extended;
         }
     }
-}
-
-fn read_root(package: &mut Package<'_>, part: &str, name: &str) -> Result<Option<Element>, FileError> {
-    let mut root = None;
-    package.visit_trees(part, &[name], |element| root = Some(element))?;
-    Ok(root)
-}
-
-/// Returns the elements in a list, such as `rowFields`.
-fn entries<'e>(parent: &'e Element, list: &str) -> &'e [Element] {
-    parent.child(list).map_or(&[], |list| &list.children)
 }
 
 /// Finds a cache's source, unless it is in another file or a database.
@@ -157,7 +154,7 @@ impl<'a> Reader<'a> {
         Some(Reader { book, source: find_source(book, cache)?, definition, fields, formats })
     }
 
-    fn read(&self, sheet: usize) -> Option<FilePivotTable> {
+    fn read(&self, sheet: usize, cache: String) -> Option<FilePivotTable> {
         let rows = self.shown_fields("rowFields");
         let columns = self.shown_fields("colFields");
         let outer = Vec::from_iter(
@@ -195,7 +192,15 @@ impl<'a> Reader<'a> {
             col: range.first_col.checked_add(number(&location.start, "firstDataCol")?)?,
         };
         let source = (self.source.0.name.clone(), self.source.1);
-        Some(FilePivotTable { sheet, range, first_result, table, source })
+        Some(FilePivotTable { sheet, range, first_result, cache, summaries: self.summaries(), table, source })
+    }
+
+    fn summaries(&self) -> Vec<(usize, ColumnSummary)> {
+        let (sheet, source) = self.source;
+        let fields = entries(self.definition, "dataFields").iter().take(PIVOT_FIELDS_MAX);
+        let indexes = BTreeSet::from_iter(fields.filter_map(|field| number::<usize>(&field.start, "fld")));
+        let summary = |index| Some((index, ColumnSummary::of(sheet, source, self.source_col(index)?)));
+        indexes.into_iter().filter_map(summary).collect()
     }
 
     /// Returns the indexes of an axis's fields, up to the first one whose items are all collapsed.
@@ -247,6 +252,10 @@ impl<'a> Reader<'a> {
         });
         let in_order = (index < source.cols()).then_some(source.first_col + index);
         named.next().map(|cell| cell.at.col).or(in_order)
+    }
+
+    fn field_named(&self, name: &str) -> Option<usize> {
+        self.fields.iter().position(|(_, cached)| cached.has("name", name))
     }
 
     /// Returns a field's items in their displayed order, without the entries for subtotals.
@@ -309,7 +318,12 @@ impl<'a> Reader<'a> {
 
     fn value(&self, field: &Element) -> Option<Field<Summarizing>> {
         let index: usize = number(&field.start, "fld")?;
-        self.fields.get(index).filter(|(_, cached)| !cached.is_false("databaseField"))?;
+        let (_, cached) = self.fields.get(index)?;
+        let formula = match cached.attribute("formula") {
+            Some(formula) => Some(CalculatedField::with_name(&cached.attribute("name")?, &formula)),
+            None if cached.is_false("databaseField") => return None,
+            None => None,
+        };
         let function = field.attribute("subtotal").unwrap_or_else(|| "sum".to_owned());
         let share = field.attribute("showDataAs").unwrap_or_else(|| "normal".to_owned());
         // Newer ways to show values, such as ranks, are in an extension.
@@ -319,10 +333,14 @@ impl<'a> Reader<'a> {
         let mut settings = Summarizing {
             function: FUNCTIONS.iter().find(|(name, _)| *name == function)?.1,
             show_as: SHARES.iter().find(|(name, _)| *name == share)?.1,
+            formula,
             name: field.attribute("name"),
             number_format: field.attribute("numFmtId").and_then(|id| self.formats.get(&id).cloned()),
         };
-        let col = self.source_col(index)?;
+        let col = match settings.formula {
+            Some(_) => self.source_col(self.field_named(settings.calculated()?.columns.first()?)?)?,
+            None => self.source_col(index)?,
+        };
         if settings.number_format.as_deref().is_none_or(|code| code.eq_ignore_ascii_case("general")) {
             settings.number_format = settings.default_format(self.source_format(col));
         }

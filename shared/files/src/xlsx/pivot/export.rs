@@ -217,6 +217,7 @@ impl Definition {
             && groups.iter().all(|field| field.settings.by.is_none())
             && table.filters.iter().all(|it| it.settings.by.is_none() && grouped.contains(&it.col))
             && table.values.iter().all(|it| FUNCTIONS.iter().any(|(_, own)| *own == it.settings.function))
+            && table.values.iter().all(|it| it.settings.formula.is_none())
             && table.cols().all(|col| source.contains((source.first_row, col)));
 
         let header = |col| match data.cell_at(source.first_row, col)? {

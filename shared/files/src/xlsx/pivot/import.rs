@@ -1,7 +1,8 @@
 //! Replaces the result cells of imported pivot tables with their formulas.
 //!
 //! Each one is calculated first. It keeps the values from the file if the numbers differ, if it has no room,
-//! or if our layout would move cells that a formula or a chart refers to.
+//! or if our layout would move cells that a formula or a chart refers to. Differing numbers are accepted only
+//! if the file shows that its results are out of date.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +11,13 @@ use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedChart, 
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::{CellInput, CellRange, ChartKind, Position, Sheet, SheetDocument};
 
+use super::cache::PivotCaches;
 use super::definition::FilePivotTable;
+use super::is_close;
 use crate::calculate_values;
+use crate::losses::{LossKind, Losses};
+use crate::package::Package;
 use crate::xlsx::chart_data::{join_references, parse_references};
-
-/// Relative tolerance for rounding differences between applications.
-const TOLERANCE: f64 = 1e-9;
 
 /// A sheet's name, and some of its cells.
 type Place = (String, CellRange);
@@ -36,6 +38,8 @@ struct Conversion {
     range: CellRange,
     /// True if every result is in the same cell as in the file.
     has_same_layout: bool,
+    /// True if the results in the file were out of date.
+    is_refreshed: bool,
     /// The charts that plot all of its items, by the indexes of their sheets and their own.
     charts: Vec<(usize, usize)>,
 }
@@ -43,9 +47,11 @@ struct Conversion {
 /// Makes pivot tables live, and returns their number. `copies` has the cells that a chart's series was meant
 /// to plot, by the reference to the copy that it plots instead.
 pub(in crate::xlsx) fn make_live(
+    package: &mut Package<'_>,
     book: &mut ImportedWorkbook,
     pivots: &[FilePivotTable],
     copies: &BTreeMap<String, Place>,
+    losses: &mut Losses,
 ) -> usize {
     if pivots.is_empty() {
         return 0;
@@ -64,14 +70,17 @@ pub(in crate::xlsx) fn make_live(
     let (Ok(Ok(_)), Some((workbook, values))) = (imported, calculated) else { return 0 };
 
     let references = positional_references(&all_live, pivots);
+    let mut caches = PivotCaches::new(package);
     let mut conversions = Vec::new();
     for pivot in pivots {
         let Some(sheet) = workbook.sheets().get(pivot.sheet) else { continue };
         let trial = Trial { pivot, book, sheet, values: &values, copies };
-        conversions.extend(trial.conversion(pivots, &references).map(|conversion| (pivot, conversion)));
+        conversions
+            .extend(trial.conversion(pivots, &references, &mut caches).map(|conversion| (pivot, conversion)));
     }
     for (pivot, conversion) in &conversions {
         conversion.apply(pivot, book);
+        losses.add_if(LossKind::OutdatedPivotResults, conversion.is_refreshed);
     }
     conversions.len()
 }
@@ -113,13 +122,14 @@ fn positional_references(book: &ImportedWorkbook, pivots: &[FilePivotTable]) -> 
     references
 }
 
-fn is_close(one: f64, other: f64) -> bool {
-    (one - other).abs() <= TOLERANCE * one.abs().max(1.0)
-}
-
 impl Trial<'_> {
     /// Returns `None` if the pivot table must keep its values.
-    fn conversion(&self, all: &[FilePivotTable], references: &[(usize, CellRange)]) -> Option<Conversion> {
+    fn conversion(
+        &self,
+        all: &[FilePivotTable],
+        references: &[(usize, CellRange)],
+        caches: &mut PivotCaches<'_, '_>,
+    ) -> Option<Conversion> {
         let pivot = self.pivot;
         let range = self.values.pivot_range(self.sheet, pivot.range.top_left())?;
         let first = self.sheet.key_at(range.first_row, range.first_col)?;
@@ -137,10 +147,19 @@ impl Trial<'_> {
         let has_same_layout = range == pivot.range && stored.iter().all(is_in_place);
         let is_referenced =
             references.iter().any(|(sheet, it)| *sheet == pivot.sheet && it.overlaps(&pivot.range));
-        if !has_same_layout && (is_referenced || !self.has_all(range, &stored)) {
+        if !has_same_layout && is_referenced {
             return None;
         }
-        Some(Conversion { range, has_same_layout, charts: self.charts(has_same_layout)? })
+        let is_refreshed = !has_same_layout && !self.has_all(range, &stored);
+        if is_refreshed && !caches.is_outdated(&pivot.cache, &pivot.summaries) {
+            return None;
+        }
+        Some(Conversion {
+            range,
+            has_same_layout,
+            is_refreshed,
+            charts: self.charts(range, has_same_layout)?,
+        })
     }
 
     /// Returns the numbers among the results in the file.
@@ -174,13 +193,15 @@ impl Trial<'_> {
     }
 
     /// Returns the charts that can follow the pivot table, or `None` if another chart would become wrong.
-    fn charts(&self, has_same_layout: bool) -> Option<Vec<(usize, usize)>> {
+    fn charts(&self, range: CellRange, has_same_layout: bool) -> Option<Vec<(usize, usize)>> {
         let own_sheet = &self.book.sheets[self.pivot.sheet].name;
         let series =
             self.values.pivot_series(self.sheet, CellRange::cell(self.pivot.range.top_left()))?.series;
         let sizes = Vec::from_iter(
             series.iter().map(|(_, values)| values.iter().map(CellRange::rows).sum::<usize>()),
         );
+        // If a source is whole columns, Excel adds an item for their empty rows, which we leave out.
+        let has_blank_item = self.pivot.range.rows() == range.rows() + 1;
 
         let mut following = Vec::new();
         for (sheet_index, sheet) in self.book.sheets.iter().enumerate() {
@@ -196,8 +217,13 @@ impl Trial<'_> {
                     parse_references(text).iter().map(|(_, cells)| cells.rows()).sum::<usize>()
                 };
                 // A pie chart has only the first series.
-                let is_whole = plotted.iter().map(size).eq(sizes.iter().copied().take(plotted.len()))
-                    && (plotted.len() == sizes.len() || chart.kind == ChartKind::Pie);
+                let is_whole = plotted
+                    .iter()
+                    .map(size)
+                    .zip(&sizes)
+                    .all(|(theirs, ours)| theirs == *ours || has_blank_item && theirs == ours + 1)
+                    && (plotted.len() == sizes.len()
+                        || chart.kind == ChartKind::Pie && plotted.len() < sizes.len());
 
                 if !plotted.iter().any(is_inside) {
                     continue;

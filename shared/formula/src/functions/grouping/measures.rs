@@ -3,8 +3,10 @@
 
 use std::sync::Arc;
 
+use foldhash::HashMap;
+
 use crate::engine::Engine;
-use crate::eval::{Operand, OperandArray, Outcome};
+use crate::eval::{Operand, OperandArray, Outcome, catch};
 use crate::value::{Array, Cause, Error, Shape, Value};
 
 /// The values, and the functions to apply to them.
@@ -15,6 +17,15 @@ pub(super) struct Measures {
     pub(super) block: Shape,
     /// The number of records. The last stored one stands for all that follow.
     input: Shape,
+    /// The columns of the block that a pivot table calculates from sums, instead of applying their functions.
+    pub(super) calculated: HashMap<usize, CalculatedMeasure>,
+}
+
+/// A function of the sums of some columns.
+pub(super) struct CalculatedMeasure {
+    pub(super) function: Operand,
+    /// The values to add up for each argument.
+    pub(super) columns: Vec<Arc<Array>>,
 }
 
 /// A position in a group's block of results.
@@ -22,6 +33,18 @@ pub(super) struct Measures {
 pub(super) struct Measure {
     pub(super) row: usize,
     pub(super) col: usize,
+}
+
+impl CalculatedMeasure {
+    fn evaluate(&self, engine: &mut Engine, records: &[usize]) -> Outcome {
+        let shape = Shape::new(records.len(), 1);
+        let mut sums = Vec::new();
+        for column in &self.columns {
+            let values = engine.build_array(shape, |_, row, _| Ok(column.get(records[row], 0).clone()))?;
+            sums.push(catch(engine.call_by_name("sum", vec![values]))?);
+        }
+        engine.apply(&self.function, sums)
+    }
 }
 
 impl Measures {
@@ -42,7 +65,7 @@ impl Measures {
         if ![1, block.cols].contains(&functions.shape.cols.min(values.shape.cols)) {
             return Err(Error::VALUE.because(Cause::DifferentSizes));
         }
-        Ok(Measures { values, functions, block, input })
+        Ok(Measures { values, functions, block, input, calculated: HashMap::default() })
     }
 
     fn function(&self, measure: Measure) -> &Operand {
@@ -75,6 +98,9 @@ impl Measures {
         whole: &[usize],
     ) -> Outcome<Value> {
         let result = engine.nested(|engine| {
+            if let Some(calculated) = self.calculated.get(&measure.col) {
+                return calculated.evaluate(engine, records);
+            }
             let mut args = vec![self.values_of(engine, measure, records)?];
             if self.is_relative(measure) {
                 args.push(self.values_of(engine, measure, whole)?);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use rustidocs_sheet::Cell;
+use rustidocs_sheet::data::pivot::calculated::CalculatedField;
 use rustidocs_sheet::data::pivot::syntax::Argument;
 use rustidocs_sheet::data::pivot::{
     Aggregate, DateGroup, Field, Grouping, ItemFilter, MONTH_LABELS, PivotTable, ShowAs, Summarizing,
@@ -17,13 +18,13 @@ use rustidocs_sheet::locale::Locale;
 use shared::limits::PIVOT_CELLS_MAX;
 
 use super::axis::{Arrangement, Axis, SortKey};
-use super::measures::{Measure, Measures};
+use super::measures::{CalculatedMeasure, Measure, Measures};
 use super::report::{Headers, RelativeTo, Report};
 use super::source_totals::source_totals;
 use crate::engine::Engine;
-use crate::eval::{Call, Operand, OperandArray, Outcome};
+use crate::eval::{Call, Operand, OperandArray, Outcome, Scope};
 use crate::functions;
-use crate::grid::Area;
+use crate::grid::{Address, Area};
 use crate::limits::STEPS_PER_READ;
 use crate::value::{
     Array, AxisLayout, Cause, Error, FieldLayout, Key, PivotLayout, Shape, Value, parse_date_time,
@@ -43,6 +44,8 @@ struct Source {
     rows: usize,
     /// The rows that are totals of the source itself.
     totals: BTreeSet<usize>,
+    /// The calculated fields and the columns that they use, each with its index among the values.
+    calculated: Vec<(usize, CalculatedField, Vec<usize>)>,
 }
 
 /// A pivot table whose records have been grouped.
@@ -157,17 +160,43 @@ pub fn is_pivot_item(item: &str, value: &Value) -> bool {
     keys(item).any(|key| key.matches(value))
 }
 
+/// Returns the source's columns with these headers. Each must match exactly one, regardless of case.
+fn find_columns(engine: &mut Engine, source: Area, names: &[String]) -> Outcome<Vec<usize>> {
+    let headers = engine.array(&Operand::Reference(Area { bottom: source.top, ..source }))?;
+    engine.frame.charge(headers.shape.cols * (STEPS_PER_READ + names.len()))?;
+    let header = |col: usize| headers.get(0, col).to_text().ok().map(|text| text.trim().to_lowercase());
+    let headers = Vec::from_iter((0..headers.shape.cols).map(header));
+    let find = |name: &String| {
+        let wanted = Some(name.trim().to_lowercase());
+        match Vec::from_iter((0..headers.len()).filter(|col| headers[*col] == wanted))[..] {
+            [col] => Ok(source.left as usize + col),
+            _ => Err(Error::NAME.into()),
+        }
+    };
+    names.iter().map(find).collect()
+}
+
 impl Source {
     fn read(engine: &mut Engine, area: Area, table: &PivotTable) -> Outcome<Source> {
         let totals = source_totals(engine, area)?;
-        let mut source = Source { columns: HashMap::default(), rows: 1, totals };
-        for col in table.cols() {
+        let mut calculated = Vec::new();
+        for (index, value) in table.values.iter().enumerate() {
+            let Some(field) = value.settings.calculated() else { continue };
+            let cols = find_columns(engine, area, &field.columns)?;
+            calculated.push((index, field, cols));
+        }
+        let mut source = Source { columns: HashMap::default(), rows: 1, totals, calculated };
+        for col in BTreeSet::from_iter(table.cols().chain(source.calculated_cols())) {
             let cells = Area { left: col as u32, right: col as u32, ..area };
             let column = engine.array(&Operand::Reference(cells))?;
             source.rows = source.rows.max(column.shape.stored_rows);
             source.columns.insert(col, column);
         }
         Ok(source)
+    }
+
+    fn calculated_cols(&self) -> impl Iterator<Item = usize> {
+        self.calculated.iter().flat_map(|(.., cols)| cols.iter().copied())
     }
 
     fn value(&self, row: usize, col: usize) -> &Value {
@@ -189,8 +218,9 @@ impl Source {
 
     /// Returns the records that pass the filters, unless all of the fields that they would show are blank.
     fn records(&self, engine: &mut Engine, table: &PivotTable) -> Outcome<Vec<usize>> {
-        engine.frame.charge(self.rows * (table.cols().count() + table.filters.len() * STEPS_PER_READ))?;
-        let shown = Vec::from_iter(table.cols().take(table.cols().count() - table.filters.len()));
+        let fields = table.cols().take(table.cols().count() - table.filters.len());
+        let shown = Vec::from_iter(fields.chain(self.calculated_cols()));
+        engine.frame.charge(self.rows * (shown.len() + table.filters.len() * (1 + STEPS_PER_READ)))?;
         let has_values = |row: &usize| shown.iter().any(|col| !self.value(*row, *col).is_blank());
         let mut records =
             Vec::from_iter((1..self.rows).filter(|row| !self.totals.contains(row)).filter(has_values));
@@ -228,7 +258,16 @@ impl Source {
         let elements = (0..shape.cols).map(function).collect::<Result<_, _>>()?;
         let functions =
             Operand::Functions(Arc::new(OperandArray { shape: Shape::new(1, shape.cols), elements }));
-        Ok(Measures::new(engine.array(&values)?, &functions, shape)?)
+        let mut measures = Measures::new(engine.array(&values)?, &functions, shape)?;
+
+        for (index, field, cols) in &self.calculated {
+            engine.frame.charge_text(field.lambda.len())?;
+            let lambda = engine.compiler.compile(&field.lambda, Address::default());
+            let function = engine.evaluate(&lambda.expr, &Scope::default())?;
+            let columns = cols.iter().filter_map(|col| self.columns.get(col).cloned()).collect();
+            measures.calculated.insert(*index, CalculatedMeasure { function, columns });
+        }
+        Ok(measures)
     }
 
     fn header(&self, col: usize) -> String {
@@ -253,7 +292,7 @@ impl Source {
     }
 
     fn value_layout(&self, Field { col, settings }: &Field<Summarizing>) -> FieldLayout {
-        let header = self.header(*col);
+        let header = settings.calculated().map_or_else(|| self.header(*col), |field| field.name);
         let heading = settings.heading(&header);
         FieldLayout { heading, header, number_format: settings.number_format.clone() }
     }
@@ -294,7 +333,8 @@ impl Summary<'_> {
         let Some(field) = self.table.values.get(value) else { return Ok("".into()) };
         let result = self.report.result(engine, row, col * self.table.values.len() + value)?;
         // MIN and MAX return 0 for blank cells, which would look like a real amount, or a date in 1899.
-        let is_extreme = matches!(field.settings.function, Aggregate::Min | Aggregate::Max);
+        let is_extreme = matches!(field.settings.function, Aggregate::Min | Aggregate::Max)
+            && field.settings.formula.is_none();
         if is_extreme && matches!(result, Value::Number(0.0)) && self.is_blank(engine, row, col, value)? {
             return Ok("".into());
         }

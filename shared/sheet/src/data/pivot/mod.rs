@@ -1,8 +1,10 @@
 //! The definition of a pivot table (`docs/decisions/pivot-tables.md`).
 //!
 //! A pivot table is a `PIVOTTABLE` formula, which spills its result. [`syntax`] reads and writes the formula,
-//! and `rustidocs_formula` calculates it. [`source`] finds the rows of its data that are not records.
+//! and `rustidocs_formula` calculates it. [`source`] finds the rows of its data that are not records, and
+//! [`calculated`] parses the formulas of calculated fields.
 
+pub mod calculated;
 pub mod source;
 pub mod syntax;
 
@@ -15,6 +17,7 @@ use utoipa::ToSchema;
 use crate::Cell;
 use crate::format::NumberFormat;
 use crate::format::calendar::DateTimeSerial;
+use calculated::CalculatedField;
 
 /// The labels of [`DateGroup::MonthOfYear`], in order.
 pub const MONTH_LABELS: [&str; 12] =
@@ -69,6 +72,10 @@ pub struct Grouping {
 pub struct Summarizing {
     /// The function. Defaults to `sum`.
     pub function: Aggregate,
+    /// Calculates the results from the sums of columns, as in `Margin = Profit / Sales`, instead of applying
+    /// `function` to this column. The name and `=` are optional.
+    #[ts(optional = nullable)]
+    pub formula: Option<String>,
     /// Shows each result as a share of a total.
     #[ts(optional = nullable)]
     pub show_as: Option<ShowAs>,
@@ -188,10 +195,18 @@ impl PivotTable {
 }
 
 impl Summarizing {
+    /// Returns the parsed formula, if there is a valid one.
+    pub fn calculated(&self) -> Option<CalculatedField> {
+        CalculatedField::parse(self.formula.as_ref()?)
+    }
+
     /// Returns the heading of the results, for the source column with this header.
     pub fn heading(&self, header: &str) -> String {
         let unit = if self.show_as.is_some() { " (%)" } else { "" };
-        self.name.clone().unwrap_or_else(|| format!("{} of {header}{unit}", self.function.names().1))
+        self.name.clone().unwrap_or_else(|| match self.calculated() {
+            Some(field) => format!("{}{unit}", field.name),
+            None => format!("{} of {header}{unit}", self.function.names().1),
+        })
     }
 
     /// Returns the number format that suits the results, given that of the source column.
@@ -200,6 +215,7 @@ impl Summarizing {
         let is_date_time = source.as_deref().is_some_and(NumberFormat::is_date_time);
         match self.function {
             _ if self.show_as.is_some() => Some("0.0%".to_owned()),
+            _ if self.formula.is_some() => decimals(),
             Aggregate::Count | Aggregate::CountNumbers | Aggregate::CountUnique | Aggregate::Product => None,
             // A time of day would start over after 24 hours.
             Aggregate::Sum if is_date_time => Some("[h]:mm".to_owned()),

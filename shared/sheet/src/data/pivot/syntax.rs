@@ -10,7 +10,7 @@
 //! | first keyword | other keywords | further strings |
 //! |---|---|---|
 //! | `rows`, `columns` | a [`DateGroup`], `descending`, `by_value_1` | number format, items that come first |
-//! | an [`Aggregate`] | a [`ShowAs`] | number format, heading |
+//! | an [`Aggregate`] | a [`ShowAs`] | number format, heading, formula of a calculated field |
 //! | `only`, `except` | a [`DateGroup`] | items |
 
 use serde::Serialize;
@@ -107,14 +107,18 @@ impl PivotTable {
                 let settings = ItemFilter { items: items(0), exclude: *role == "except", by };
                 self.filters.push(Field { col, settings });
             }
-            _ if texts.len() > 2 => return None,
+            _ if texts.len() > 3 => return None,
             function => {
                 let settings = Summarizing {
                     function: from_keyword(function)?,
                     show_as: read_option::<ShowAs>(options)?,
                     number_format: text(0),
                     name: text(1),
+                    formula: text(2),
                 };
+                if settings.formula.is_some() {
+                    settings.calculated()?;
+                }
                 self.values.push(Field { col, settings });
             }
         }
@@ -167,8 +171,11 @@ impl PivotTable {
         for Field { col, settings } in &self.values {
             let mut keywords = vec![to_keyword(settings.function)];
             keywords.extend(settings.show_as.map(to_keyword));
-            let heading = Vec::from_iter(settings.name.clone());
-            written.push((*col, keywords, with_format(&settings.number_format, heading)));
+            let texts = match &settings.formula {
+                Some(formula) => vec![settings.name.clone().unwrap_or_default(), formula.clone()],
+                None => Vec::from_iter(settings.name.clone()),
+            };
+            written.push((*col, keywords, with_format(&settings.number_format, texts)));
         }
         for Field { col, settings } in &self.filters {
             let mut keywords = vec![if settings.exclude { "except" } else { "only" }.to_owned()];
