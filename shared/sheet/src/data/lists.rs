@@ -10,6 +10,9 @@ use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 const BLOCKS_MAX: usize = 1_000;
 const SCANNED_CELLS_MAX: usize = 50_000_000;
 
+/// Maximum number of headings, totals and blank rows that are searched for the first record of a section.
+const SECTION_GAP_ROWS_MAX: usize = 8;
+
 /// Labels of a total row, which may have typed amounts instead of formulas.
 const TOTAL_LABELS: [&str; 4] = ["total", "totals", "subtotal", "grand total"];
 
@@ -40,44 +43,54 @@ impl Workbook {
         Some(lists.into_iter().map(|list| table(self.trim_list(sheet, list))).collect())
     }
 
-    /// Returns true if a block has the same kinds of values as the list above it. Text alone proves nothing,
-    /// unless the gap was left by a row of a neighboring list. A total on top is continued by its records.
+    /// Returns true if a block has the same kinds of values as the list above it, or is its next section.
+    /// Text alone proves nothing, unless the gap was left by a row of a neighboring list.
     fn continues(&self, sheet: &Sheet, list: CellRange, block: CellRange, is_gap_filled: bool) -> bool {
         let last = self.trim_list(sheet, list);
-        let has_own_header = sheet.has_header(block)
-            && !(block.first_row..=block.last_row).take(2).all(|row| is_text(sheet, block, row));
-        if !has_own_header && self.is_total_above(sheet, list, list.last_row, block.first_row) {
-            return true;
-        }
         // The block may start with a section heading.
         let first_row =
             block.first_row + usize::from(block.cols() > 1 && is_label(sheet, block, block.first_row));
+        let pair = |col| sheet.cell_at(last.last_row, col).zip(sheet.cell_at(first_row, col));
         let follows_header = last.rows() == 1
             && sheet.has_header(last)
             && block.cols() > 1
             && (is_gap_filled
                 || block.first_row == list.last_row + 2 && (block.rows() > 1 || !sheet.has_header(block)))
-            && !has_own_header
+            && !has_own_header(sheet, block)
             && !self.is_summary_row(sheet, list.bounding_union(&block), first_row);
-        let is_like_last_record = |row: usize| {
-            let pair = |col| sheet.cell_at(last.last_row, col).zip(sheet.cell_at(row, col));
-            let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
-            let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
-            let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
-            is_alike && (has_values || is_gap_filled)
-        };
-        let starts_with_total = self.is_total_above(sheet, block, first_row, first_row + 1);
-        is_like_last_record(first_row)
-            || starts_with_total && is_like_last_record(first_row + 1)
+        let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
+        let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
+        let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
+        is_alike && (has_values || is_gap_filled)
             || follows_header
+            || sheet.has_header(last) && self.is_next_section(sheet, list, block)
     }
 
-    /// Returns true if a row of a list summarizes several rows below it, which include `record_row`.
-    fn is_total_above(&self, sheet: &Sheet, list: CellRange, row: usize, record_row: usize) -> bool {
-        let record = CellRange { first_row: record_row, last_row: record_row, ..list };
-        let reads_record =
-            |read: &CellRange| read.rows() > 1 && read.first_row > row && read.overlaps(&record);
-        self.ranges_in_row(sheet, list, row).iter().any(reads_record)
+    /// Returns true if a block starts a section of the list above it: records that have no header of their
+    /// own, but a total of their own. Headings, totals and blank rows may come first.
+    fn is_next_section(&self, sheet: &Sheet, list: CellRange, block: CellRange) -> bool {
+        let summed_ranges = |row: usize| {
+            let has_number = cells(sheet, list, row).any(|cell| matches!(cell, Cell::Number(_)));
+            let ranges = if has_number { Vec::new() } else { self.ranges_in_row(sheet, list, row) };
+            let is_in_list = |read: &CellRange| (list.first_col..=list.last_col).contains(&read.first_col);
+            ranges.into_iter().filter(move |read| read.rows() > 1 && is_in_list(read))
+        };
+        let is_record = |row: &usize| !is_label(sheet, list, *row) && summed_ranges(*row).next().is_none();
+        let Some(first_row) = (block.first_row..).take(SECTION_GAP_ROWS_MAX).find(is_record) else {
+            return false;
+        };
+        let is_filled = |row: &usize| cells(sheet, list, *row).next().is_some();
+        let last_row = (first_row..).take_while(is_filled).last().unwrap_or(first_row);
+        // A total that includes an earlier one, like that of an invoice with shipping, has no section.
+        let above = (list.last_row..first_row).rev().take(SECTION_GAP_ROWS_MAX);
+        let top = above.clone().find(|row| summed_ranges(*row).next().is_some()).unwrap_or(list.last_row) + 1;
+        let adds_up_section =
+            |read: CellRange| (top..=first_row).contains(&read.first_row) && read.last_row >= first_row;
+
+        // The total is above the records, or below them after at most one blank row.
+        let mut rows = above.chain(first_row..=last_row + 2);
+        !has_own_header(sheet, CellRange { first_row, last_row, ..list })
+            && rows.any(|row| summed_ranges(row).any(adds_up_section))
     }
 
     /// Removes the title above a list, and the totals and notes below it.
@@ -209,6 +222,12 @@ impl Sheet {
 
 fn cells(sheet: &Sheet, list: CellRange, row: usize) -> impl Iterator<Item = &Cell> {
     (list.first_col..=list.last_col).filter_map(move |col| sheet.cell_at(row, col))
+}
+
+/// Returns true if a block starts with a header. If its next row is all text too, the first may be a record.
+fn has_own_header(sheet: &Sheet, block: CellRange) -> bool {
+    sheet.has_header(block)
+        && !(block.first_row..=block.last_row).take(2).all(|row| is_text(sheet, block, row))
 }
 
 fn is_text(sheet: &Sheet, list: CellRange, row: usize) -> bool {
