@@ -192,7 +192,17 @@ impl<'a> PivotSource<'a> {
                        sum. It can call IF, IFERROR, ABS and ROUND";
         let field = settings.calculated().ok_or_else(|| reject(ErrorCode::Invalid, message))?;
         for name in field.columns {
-            self.columns.column(&ColumnRef::Name { name })?;
+            if self.columns.column(&ColumnRef::Name { name: name.clone() }).is_err() {
+                let message = format!("the formula needs exactly one column whose header is \"{name:.40}\"");
+                return Err(reject(ErrorCode::NoColumn, message));
+            }
+        }
+        // Years are common as headers.
+        for number in field.constants {
+            if self.columns.column(&ColumnRef::Name { name: number.clone() }).is_ok() {
+                let message = format!("write '{number}' for the column, or 0{number} for the number");
+                return Err(reject(ErrorCode::Ambiguous, message));
+            }
         }
         Ok(())
     }

@@ -74,3 +74,18 @@ fn invalid_formula_is_rejected() {
         assert_eq!(book.try_run(command).unwrap_err().code().as_str(), code, "{formula}");
     }
 }
+
+#[test]
+fn number_that_is_also_a_header_must_be_quoted() {
+    let mut book = with_formula("Profit * 2");
+    book.run(json!({"do": "type", "cell": "B1", "text": "2024"}));
+    let with = |formula: &str| change_values(json!([{"column": "Profit", "formula": formula}]));
+    assert_eq!(book.try_run(with("Profit + 2024")).unwrap_err().code().as_str(), "ambiguous");
+
+    for (formula, total) in
+        [("Profit + '2024'", "Grand Total|75.00"), ("Profit + 02024", "Grand Total|2,039.00")]
+    {
+        book.run(with(formula));
+        assert_eq!(book.shown().last().unwrap(), total);
+    }
+}

@@ -21,6 +21,8 @@ pub struct CalculatedField {
     pub name: String,
     /// The headers of the columns that it uses. There is at least one.
     pub columns: Vec<String>,
+    /// Its numbers and strings, as they are written.
+    pub constants: Vec<String>,
     /// A `LAMBDA` formula with one parameter for the sum of each column.
     pub lambda: String,
 }
@@ -32,6 +34,12 @@ enum Token<'a> {
     Constant(&'a str),
     /// The name of a column or a function.
     Name(String),
+}
+
+impl Token<'_> {
+    fn constant(&self) -> Option<String> {
+        if let Token::Constant(text) = self { Some((*text).to_owned()) } else { None }
+    }
 }
 
 impl CalculatedField {
@@ -51,6 +59,7 @@ impl CalculatedField {
         (1..=PIVOT_FIELDS_MAX).contains(&columns.len()).then(|| CalculatedField {
             name: name.to_owned(),
             columns,
+            constants: expression.iter().filter_map(Token::constant).collect(),
             lambda: format!("=LAMBDA({parameters},{body})"),
         })
     }
@@ -117,7 +126,8 @@ fn translate(tokens: &[Token<'_>], columns: &mut Vec<String>) -> Option<String> 
                     (")", false) => depth = depth.checked_sub(1)?,
                     ("+" | "-", true) | ("%", false) => {}
                     ("(", false) | (_, true) => return None,
-                    (",", false) if depth == 0 => return None,
+                    // A comparison outside of `IF` is most likely a name with an operator in it.
+                    ("," | "<=" | ">=" | "<>" | "<" | ">" | "=", false) if depth == 0 => return None,
                     (_, false) => needs_operand = true,
                 }
                 body += symbol;
@@ -142,7 +152,9 @@ mod tests {
 
     #[test]
     fn malformed_formulas_and_aggregates_are_rejected() {
-        for formula in ["", "1+2", "a+", "(a", "a)", "a,b", "a**b", "'a", "'a' 'b'", "Name =", "AVERAGE(a)"] {
+        for formula in
+            ["", "1+2", "a+", "(a", "a)", "a,b", "a**b", "'a", "'a' 'b'", "Name =", "a % = b", "AVERAGE(a)"]
+        {
             assert_eq!(CalculatedField::parse(formula), None, "{formula}");
         }
     }
