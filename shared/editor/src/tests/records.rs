@@ -204,6 +204,7 @@ fn titles_and_subtotals_are_not_records() {
         ("a,b;North,=SUM(B4:B5);;x,1;y,2;;South,=SUM(B9:B10);;p,3;q,4", &[3, 4, 8, 9]),
         ("a,b;North;;x,1;y,2;Sum,=SUM(B4:B5);South;;p,3;q,4;Sum,=SUM(B9:B10)", &[1, 3, 4, 6, 8, 9]),
         ("a,b;x,1;y,2;;Subtotal,=SUM(B2:B3);Shipping,5;Total,=SUM(B5:B6)", &[1, 2]),
+        ("a,b;;North;;x,1;y,2;Sum,=SUM(B5:B6);;South;;p,3;q,4;Sum,=SUM(B11:B12)", &[2, 4, 5, 8, 10, 11]),
         ("a,b;Count,=COUNT(B3:B4);x,1;y,2", &[2, 3]),
         // A balance that runs upward, as in a bank statement, reads the rows below without being a total.
         ("a,b,c;x,1,=C3+B2;y,2,=C4+B3;z,3,=B4", &[1, 2, 3]),

@@ -26,11 +26,17 @@ impl Workbook {
             let is_gap_filled =
                 blocks.iter().any(|it| (it.first_row + 1..=it.last_row + 1).contains(&block.first_row));
             let above = lists.iter_mut().rfind(|it| (it.first_col..=it.last_col).contains(&block.first_col));
-            let above =
-                above.filter(|list| 2 * block.cols() > list.cols() && block.last_col <= list.last_col);
+            let is_wide = |list: &CellRange| 2 * block.cols() > list.cols();
+            // A single cell can be the heading of a section.
+            let above = above
+                .filter(|list| (is_wide(list) || block.cell_count() == 1) && block.last_col <= list.last_col);
             let scanned = above.as_ref().map_or(*block, |list| list.bounding_union(block));
             budget = budget.checked_sub(scanned.cell_count())?;
-            match above.filter(|list| self.continues(sheet, **list, *block, is_gap_filled)) {
+            let joins = |list: &CellRange| {
+                is_wide(list) && self.continues(sheet, *list, *block, is_gap_filled)
+                    || self.is_next_section(sheet, *list, *block)
+            };
+            match above.filter(|list| joins(list)) {
                 Some(list) => *list = list.bounding_union(block),
                 None => lists.push(*block),
             }
@@ -43,8 +49,8 @@ impl Workbook {
         Some(lists.into_iter().map(|list| table(self.trim_list(sheet, list))).collect())
     }
 
-    /// Returns true if a block has the same kinds of values as the list above it, or is its next section.
-    /// Text alone proves nothing, unless the gap was left by a row of a neighboring list.
+    /// Returns true if a block has the same kinds of values as the list above it. Text alone proves nothing,
+    /// unless the gap was left by a row of a neighboring list.
     fn continues(&self, sheet: &Sheet, list: CellRange, block: CellRange, is_gap_filled: bool) -> bool {
         let last = self.trim_list(sheet, list);
         // The block may start with a section heading.
@@ -61,9 +67,7 @@ impl Workbook {
         let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
         let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
         let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
-        is_alike && (has_values || is_gap_filled)
-            || follows_header
-            || sheet.has_header(last) && self.is_next_section(sheet, list, block)
+        is_alike && (has_values || is_gap_filled) || follows_header
     }
 
     /// Returns true if a block starts a section of the list above it: records that have no header of their
@@ -79,6 +83,9 @@ impl Workbook {
         let Some(first_row) = (block.first_row..).take(SECTION_GAP_ROWS_MAX).find(is_record) else {
             return false;
         };
+        if has_own_header(sheet, CellRange { first_row, last_row: first_row + 1, ..list }) {
+            return false;
+        }
         let is_filled = |row: &usize| cells(sheet, list, *row).next().is_some();
         let last_row = (first_row..).take_while(is_filled).last().unwrap_or(first_row);
         // A total that includes an earlier one, like that of an invoice with shipping, has no section.
@@ -89,8 +96,8 @@ impl Workbook {
 
         // The total is above the records, or below them after at most one blank row.
         let mut rows = above.chain(first_row..=last_row + 2);
-        !has_own_header(sheet, CellRange { first_row, last_row, ..list })
-            && rows.any(|row| summed_ranges(row).any(adds_up_section))
+        rows.any(|row| summed_ranges(row).any(adds_up_section))
+            && sheet.has_header(self.trim_list(sheet, list))
     }
 
     /// Removes the title above a list, and the totals and notes below it.
