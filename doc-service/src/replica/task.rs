@@ -397,7 +397,7 @@ impl Actor {
 
     fn apply(&mut self, edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
         let updates: Vec<Bytes> = edits.iter().map(|(update, _)| update.clone()).collect();
-        let pending = self.content.document().pending_updates().count();
+        let pending = self.content.document().pending_count();
         let MergeResult { new, delta } = self.content.apply(&updates)?;
         new.iter().for_each(|update| self.memory.grow(update));
         if delta.is_none() {
@@ -405,8 +405,7 @@ impl Actor {
         }
 
         // The change includes any pending edits that these have released.
-        let released =
-            (self.content.document().pending_updates().count() < pending).then_some(COMBINED_EDITS);
+        let released = (self.content.document().pending_count() < pending).then_some(COMBINED_EDITS);
         let sources = edits.iter().map(|(_, source)| &source[..]).chain(released);
         let edit = FeedEdit::from_sources(sources.filter(|_| self.feed.is_some()), delta);
         self.notify_subscribers(edit)

@@ -90,7 +90,7 @@ impl Room {
             relay.push(encode_with_author(update, author).into());
             return true;
         }
-        let pending = self.pending_count();
+        let pending = self.document.pending_count();
         let applied = self.document.apply_with_delta(update);
         self.has_irregular_log |= !matches!(applied, Ok((ApplyOutcome::New | ApplyOutcome::Known, _)));
         match applied {

@@ -280,7 +280,7 @@ impl Room {
             match Message::decode(payload) {
                 Ok(ref message @ (Message::Update(update) | Message::SyncStep2(update))) => {
                     let own = self.in_flight.mark_seen(update);
-                    let pending = self.pending_count();
+                    let pending = self.document.pending_count();
                     let outcome = match own {
                         Some(edit) => {
                             self.metrics.seen.observe(now.saturating_duration_since(edit.at));
@@ -400,7 +400,7 @@ impl Room {
         report_gauge("unsaved edits", unsaved);
         report_gauge("clients per room", self.participants.len());
         report_gauge("bytes queued for a client", self.participants.max_outbox_bytes());
-        report_gauge("edits with missing dependencies", self.pending_count());
+        report_gauge("edits with missing dependencies", self.document.pending_count());
         report_gauge("edits since the last save", self.unlogged.count());
     }
 
@@ -499,15 +499,10 @@ impl Room {
         relay
     }
 
-    /// Returns the number of updates that are waiting for their dependencies.
-    fn pending_count(&self) -> usize {
-        self.document.pending_updates().count()
-    }
-
     /// Encodes the changes that an update has just made. If it has released pending updates, the changes
     /// include those, and must not be attributed to its author.
     fn encode_delta(&self, delta: &[u8], author: &[u8], pending_before: usize) -> Bytes {
-        let source = if self.pending_count() < pending_before { COMBINED_EDITS } else { author };
+        let source = if self.document.pending_count() < pending_before { COMBINED_EDITS } else { author };
         encode_with_author(delta, source).into()
     }
 

@@ -278,6 +278,11 @@ impl Document {
         self.pending.iter()
     }
 
+    /// Returns the number of [pending updates](Self::pending_updates), in constant time.
+    pub fn pending_count(&self) -> usize {
+        self.pending.len()
+    }
+
     /// Returns the number of blocks recorded so far that are neither characters in `content` nor part of a
     /// spreadsheet's maps: formatting, embeds and [other roots](crate::other_roots). If this is zero, a text
     /// document is only plain text. The blocks may have been deleted since, so the reverse does not hold.

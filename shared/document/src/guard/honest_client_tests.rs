@@ -192,7 +192,7 @@ proptest! {
                     applied => prop_assert!(matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "{applied:?}"),
                 }
             }
-            prop_assert_eq!(strict.pending_updates().count(), 0);
+            prop_assert_eq!(strict.pending_count(), 0);
         }
         while !again.is_empty() {
             let before = again.len();
@@ -209,7 +209,7 @@ proptest! {
         }
         for document in [&strict, &lenient] {
             prop_assert_eq!(
-                document.pending_updates().count(),
+                document.pending_count(),
                 0,
                 "nothing should be pending once all updates have arrived"
             );

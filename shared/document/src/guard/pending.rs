@@ -25,6 +25,10 @@ impl PendingUpdates {
         self.waiting.is_empty()
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.updates
+    }
+
     /// Buffers an update until its missing edit arrives. Returns false if the buffer is full, in which case
     /// the update is dropped and its author must resync.
     pub(super) fn push(&mut self, missing: Id, update: &[u8]) -> bool {
@@ -86,7 +90,7 @@ mod tests {
         for (client, clock) in [(1, 5), (2, 9), (2, 3), (2, 3), (3, u32::MAX)] {
             assert!(pending.push(id(client, clock), &[client as u8, clock as u8]));
         }
-        assert_eq!(pending.iter().count(), 4, "duplicates should be stored only once");
+        assert_eq!((pending.len(), pending.iter().count()), (4, 4), "duplicates should be stored only once");
         let known = |id: Id| id.client == 2 && id.clock < 5;
         assert_eq!(pending.take_ready(known), Some(vec![2, 3]));
         assert_eq!(pending.take_ready(known), None);

@@ -150,10 +150,10 @@ fn insertions_and_deletions_are_deferred_until_dependencies_arrive() {
     for update in [&second, &deletion, &answer] {
         assert_eq!(document.apply(update), Ok(ApplyOutcome::Waits));
     }
-    assert_eq!(document.pending_updates().count(), 3);
+    assert_eq!(document.pending_count(), 3);
     assert!(document.state_vector().is_empty());
     assert_eq!(document.apply(&first), Ok(ApplyOutcome::New));
-    assert_eq!(document.pending_updates().count(), 0);
+    assert_eq!(document.pending_count(), 0);
     assert_eq!(document_text(&document), "b!cdef");
 }
 
@@ -413,7 +413,7 @@ proptest! {
             };
             bare.transact_mut().apply_update(yrs::Update::decode_v1(&update).unwrap()).unwrap();
             prop_assert!(document.apply(&update).is_ok());
-            prop_assert_eq!(document.pending_updates().count(), 0);
+            prop_assert_eq!(document.pending_count(), 0);
         }
         let expected = {
             let mut txn = bare.transact_mut();

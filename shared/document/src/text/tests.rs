@@ -211,7 +211,7 @@ proptest! {
         let vectors: Vec<StateVector> = all.iter().map(|person| person.document().state_vector()).collect();
         prop_assert!(vectors.iter().all(|vector| *vector == vectors[0]));
         for person in &all {
-            prop_assert_eq!(person.document().pending_updates().count(), 0);
+            prop_assert_eq!(person.document().pending_count(), 0);
             let again = TextDocument::load(99, &person.document().snapshot().unwrap()).unwrap();
             prop_assert_eq!(again.visible(), person.visible());
         }

@@ -465,7 +465,7 @@ fn run_steps(steps: Vec<Step>) {
         // Deliver the newest first.
         let underway: Vec<Vec<u8>> = std::mem::take(&mut replica.underway).into_iter().rev().collect();
         underway.chunks(7).for_each(|updates| replica.receive(updates));
-        assert_eq!(replica.document.document().pending_updates().count(), 0);
+        assert_eq!(replica.document.document().pending_count(), 0);
     }
     let first = visible_state(&all[0].document);
     for replica in &all {
