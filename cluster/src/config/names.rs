@@ -204,7 +204,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; use REPLICAOF to import from another server")),
     SettingSpec("io-threads", Int(0, 128), "0", Start, Works),
     SettingSpec("io-threads-do-reads", Bool, "yes", Start, Tuning(OWN_THREADS)),
-    SettingSpec("jemalloc-bg-thread", Bool, "no", Live, Tuning("the allocator has no background thread")),
+    SettingSpec("jemalloc-bg-thread", Bool, "yes", Live, Tuning("the allocator always uses background threads")),
     SettingSpec("key-load-delay", Int(-I32, I32), "0", Live, Tuning(NO_RDB)),
     SettingSpec("key-memory-histograms", Bool, "no", Live, Idle("key size histograms are not collected")),
     SettingSpec("latency-monitor-threshold", Int(0, i64::MAX), "0", Live, Works),

@@ -156,7 +156,7 @@ fn memory(node: &Node) -> Vec<(String, String)> {
         "mem_not_counted_for_evict" => clients + log + script_bytes,
         "mem_clients_normal" => clients,
         "mem_aof_buffer" => log,
-        "mem_allocator" => if cfg!(feature = "jemalloc") { "jemalloc-5.3.1" } else { "libc" },
+        "mem_allocator" => if cfg!(feature = "jemalloc") { "jemalloc" } else { "libc" },
     };
     let functions = node.keyspace.globals.get(Global::Functions);
     lines.extend(lines! {
