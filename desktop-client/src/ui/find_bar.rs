@@ -3,7 +3,7 @@
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
-use super::accessible::flat_icon_button;
+use super::accessible::{flat_icon_button, with_accessible_name};
 use super::widgets::hbox;
 use crate::i18n::tr;
 
@@ -33,7 +33,9 @@ pub struct FindBar {
 impl FindBar {
     /// Creates a find bar with the given placeholder text.
     pub fn new(placeholder: &str) -> FindBar {
-        let entry = gtk::SearchEntry::builder().placeholder_text(placeholder).hexpand(true).build();
+        let entry: gtk::SearchEntry = with_accessible_name(placeholder);
+        entry.set_placeholder_text(Some(placeholder));
+        entry.set_hexpand(true);
         let found = gtk::Label::builder().css_classes(["dim-label", "numeric"]).build();
         let previous = flat_icon_button("go-up-symbolic", tr("Previous match"));
         let next = flat_icon_button("go-down-symbolic", tr("Next match"));

@@ -91,10 +91,9 @@ impl Sidebar {
         let list: gtk::ListBox = with_accessible_name(tr("Documents"));
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");
-        let search = gtk::SearchEntry::builder()
-            .placeholder_text(tr("Search documents"))
-            .css_classes(["sidebar-search"])
-            .build();
+        let search: gtk::SearchEntry = with_accessible_name(tr("Search documents"));
+        search.set_placeholder_text(Some(tr("Search documents")));
+        search.add_css_class("sidebar-search");
         let scroller = scrolled(&list);
         // Stays empty until the list has loaded, since we do not yet know whether there are any documents.
         let caption = gtk::Label::builder()

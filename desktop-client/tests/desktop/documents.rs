@@ -142,11 +142,11 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
 
     // Both documents keep their selection and undo history.
     ana.press(&["shift+Left"]);
-    ana.click("Plan, spreadsheet");
+    switch_to(&ana, "Plan");
     ana.wait_for_sheet("A1: switched");
     ana.press(&["ctrl+z"]);
     ana.wait_for_sheet("A1: 7");
-    ana.click("Untitled document, document");
+    switch_to(&ana, "Untitled document");
     ana.wait_for_text("hello");
     ana.type_text("!");
     ana.wait_for_text("hell!");
@@ -159,6 +159,15 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     begin_edit("closed");
     ana.close();
     backend.wait_for_csv(&find_id_by_title(backend, "Untitled spreadsheet"), "Sheet1", "closed");
+}
+
+/// Opens a document by searching for it. A click could miss its row, because the list is sorted again
+/// whenever a recent edit is saved.
+fn switch_to(window: &AppWindow, title: &str) {
+    window.click("Search documents");
+    window.press(&["ctrl+a"]);
+    window.type_text(title);
+    window.press(&["Return"]);
 }
 
 fn find_id_by_title(backend: &Backend, title: &str) -> String {
