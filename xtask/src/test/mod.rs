@@ -98,7 +98,7 @@ fn test_selection(selection: &Selection) -> TaskResult {
     }
     match scope {
         Scope::Default | Scope::Both => rust_tests().and_then(|()| web::run("test")),
-        Scope::System => sim::test_alongside(sim::SEEDS, seed, rust_tests),
+        Scope::System => sim::test_alongside(sim::SYSTEM_SEEDS, seed, rust_tests),
         Scope::All => {
             sim::test_alongside(sim::DEEP_SEEDS, seed, rust_tests)?;
             web::run("test")?;
