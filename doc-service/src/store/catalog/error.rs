@@ -35,8 +35,8 @@ pub enum CatalogError {
     /// The document's data in the cluster is unreadable.
     #[error("the document is corrupt: {0}")]
     Damaged(String),
-    /// Too many concurrent document reads.
-    #[error("the service is busy loading documents: try again in a moment")]
+    /// A queue is full, or a wait for memory, a lock or a save has timed out.
+    #[error("the service is busy: try again in a moment")]
     Busy,
     /// The formulas were not calculated in time.
     #[error("formulas are still being calculated: try again in a moment")]
