@@ -11,9 +11,9 @@ use rustidocs_runtime::testing::guide::Servers;
 const SAMPLES_MIN: usize = 20;
 /// The peak of a run's last quarter may exceed its earlier peak by this factor.
 const PEAK_GROWTH_MAX: f64 = 1.15;
-/// The mean memory of a run's last quarter may exceed that of its second quarter by this factor. Some growth
-/// is expected, because the ledger keeps the history of its edits.
-const MEMORY_GROWTH_MAX: f64 = 1.10;
+/// The mean memory of a run's last quarter may exceed that of its third quarter by this factor, which is 10%
+/// per hour in a two-hour run. Some growth is expected, because the ledger keeps the history of its edits.
+const MEMORY_GROWTH_MAX: f64 = 1.05;
 
 /// The totals for all processes of a machine, and for its data directory.
 #[derive(Clone, Copy, Default)]
@@ -127,6 +127,9 @@ pub(super) fn find_growth(samples: &[Usage]) -> Vec<String> {
 
 /// Describes a rising trend in the memory of a machine that was never restarted. A slow leak is smaller than
 /// the variation between samples, so it hardly changes the peaks.
+///
+/// The first half of the run is ignored. A node's histograms, timing wheels, write buffers and TLS session
+/// cache are bounded, but they are allocated on demand, over the course of dozens of faults.
 pub(super) fn find_memory_trend(samples: &[Usage]) -> Option<String> {
     if samples.len() < SAMPLES_MIN {
         return None;
@@ -135,7 +138,7 @@ pub(super) fn find_memory_trend(samples: &[Usage]) -> Option<String> {
     let mean_from = |start: usize| {
         samples[start..start + quarter].iter().map(|usage| usage.memory_kib).sum::<u64>() / quarter as u64
     };
-    let before = mean_from(quarter);
+    let before = mean_from(samples.len() - 2 * quarter);
     let after = mean_from(samples.len() - quarter);
     let is_growing = after as f64 > before as f64 * MEMORY_GROWTH_MAX;
     is_growing.then(|| format!("the mean memory grew from {before} to {after} KiB"))
@@ -148,8 +151,8 @@ fn slow_leak_is_detected_but_warming_up_is_not() {
         find_memory_trend(&samples.collect::<Vec<_>>())
     };
     let leak = run(|round| 1_000 + round * 8 + round % 2 * 100);
-    assert_eq!(leak.as_deref(), Some("the mean memory grew from 1166 to 1326 KiB"));
-    assert_eq!(run(|round| 1_000 + round.min(10) * 50 + round % 2 * 100), None);
+    assert_eq!(leak.as_deref(), Some("the mean memory grew from 1246 to 1326 KiB"));
+    assert_eq!(run(|round| 1_000 + round.min(20) * 25 + round % 2 * 100), None);
 }
 
 #[test]
