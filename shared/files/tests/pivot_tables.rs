@@ -339,3 +339,99 @@ fn pivot_table_stays_live_if_its_chart_has_an_item_for_empty_rows() {
     assert!(is_live(&document));
     assert_eq!(shown(&document)[4], "Grand Total|20");
 }
+
+/// Writes a file with a pivot table of the sales by shop, in which the unused field `Item` hides tea.
+fn with_hidden_item(added: &[(&str, &str)]) -> Vec<u8> {
+    let field = r#"<pivotField><items><item h="1" x="0"/><item x="1"/><item x="2"/></items></pivotField>"#;
+    let items = r#"<cacheField name="Item"><sharedItems><s v="tea"/><s v="jam"/><s v="R&amp;D"/>
+        </sharedItems></cacheField>"#;
+    rewrite(&foreign_file(&[]), added, |_, xml| {
+        replace_element(&replace_element(&xml, "pivotField", 1, field), "cacheField", 1, items)
+    })
+}
+
+/// Replaces the element with this name and zero-based position, if there is one.
+fn replace_element(xml: &str, name: &str, position: usize, replacement: &str) -> String {
+    let start_tag = format!("<{name} ");
+    let starts = Vec::from_iter(xml.match_indices(&start_tag).map(|(start, _)| start));
+    let Some(&start) = starts.get(position) else { return xml.to_owned() };
+    let end = starts.get(position + 1).copied().or_else(|| xml.find(&format!("</{name}s>"))).unwrap();
+    [&xml[..start], replacement, &xml[end..]].concat()
+}
+
+#[test]
+fn hidden_items_of_an_unused_field_only_count_if_a_slicer_hides_them() {
+    let total_with_slicer = |table: &str, is_tea_selected: u8| {
+        let slicer = format!(
+            r#"<slicerCacheDefinition sourceName="Item"><pivotTables><pivotTable name="{table}"/></pivotTables>
+            <data><tabular><items><i x="0" s="{is_tea_selected}"/><i x="1" s="1"/><i x="2" s="1"/></items>
+            </tabular></data></slicerCacheDefinition>"#
+        );
+        let (document, _) = open(&with_hidden_item(&[("xl/slicerCaches/slicerCache1.xml", &slicer)]));
+        shown(&document).pop().unwrap()
+    };
+    assert_eq!(total_with_slicer("PivotTable1", 0), "Grand Total|17");
+    assert_eq!(total_with_slicer("PivotTable1", 1), "Grand Total|20");
+    assert_eq!(total_with_slicer("Another table", 0), "Grand Total|20");
+    assert_eq!(shown(&open(&with_hidden_item(&[])).0).last().unwrap(), "Grand Total|20");
+}
+
+/// Writes a file with a pivot table of the sales by date, and passes its parts through `edit`. The dates are
+/// 2024-12-31, 2025-01-01, 2025-02-28 at noon, and 2025-03-01.
+fn with_dates(edit: impl Fn(String) -> String) -> Vec<u8> {
+    let mut file = rust_xlsxwriter::Workbook::new();
+    let data = file.add_worksheet();
+    data.write_row(0, 0, ["Date", "Sold"]).unwrap();
+    data.write_column(1, 0, [45_657.0, 45_658.0, 45_716.5, 45_717.0]).unwrap();
+    data.write_column(1, 1, [1, 2, 4, 8]).unwrap();
+    let table = PivotTable::new()
+        .set_data_source(("Sheet1", 0, 0, 4, 1))
+        .add_row_field("Date")
+        .add_value_field(&PivotTableValueField::new("Sold"));
+    file.add_worksheet().add_pivot_table(0, 0, &table).unwrap();
+    rewrite(&file.save_to_buffer().unwrap(), &[], |_, xml| edit(xml))
+}
+
+#[test]
+fn timeline_that_selects_whole_months_or_years_becomes_a_filter() {
+    let open_between = |first: u32, last: u32| {
+        let filters = format!(
+            r#"<filters><filter fld="0" type="dateBetween"><autoFilter><filterColumn><customFilters and="1">
+            <customFilter operator="greaterThanOrEqual" val="{first}"/>
+            <customFilter operator="lessThanOrEqual" val="{last}"/></customFilters></filterColumn></autoFilter>
+            <extLst><ext><pivotFilter useWholeDay="1"/></ext></extLst></filter></filters>
+            </pivotTableDefinition>"#
+        );
+        open(&with_dates(|xml| xml.replace("</pivotTableDefinition>", &filters)))
+    };
+    // January and February 2025, and then all of 2025.
+    for (last, total) in [(45_716, "Grand Total|6"), (46_022, "Grand Total|14")] {
+        assert_eq!(shown(&open_between(45_658, last).0).last().unwrap(), total);
+    }
+
+    for (first, last) in [(45_659, 45_716), (45_658, 45_715)] {
+        let (document, losses) = open_between(first, last);
+        assert!(!is_live(&document), "{first} to {last}");
+        assert_eq!(losses.count(LossKind::PivotTables), 1);
+    }
+}
+
+#[test]
+fn manual_order_of_years_and_numbers_is_kept() {
+    let labels = |cached: &str, positions: &[u8]| {
+        let items = String::from_iter(positions.iter().map(|position| format!(r#"<item x="{position}"/>"#)));
+        let field = format!(r#"<pivotField axis="axisRow"><items>{items}</items></pivotField>"#);
+        let cached = format!(r#"<cacheField name="Date">{cached}</cacheField>"#);
+        let file = with_dates(|xml| {
+            replace_element(&replace_element(&xml, "pivotField", 0, &field), "cacheField", 0, &cached)
+        });
+        shown(&open(&file).0)[1..3].to_vec()
+    };
+    let years = r#"<fieldGroup base="0"><rangePr groupBy="years"/><groupItems><s v="before"/><s v="2024"/>
+        <s v="2025"/><s v="after"/></groupItems></fieldGroup>"#;
+    assert_eq!(labels(years, &[0, 2, 1, 3]), ["2025|14", "2024|1"]);
+    assert_eq!(labels(years, &[1, 2, 0, 3]), ["2024|1", "2025|14"]);
+
+    let numbers = r#"<sharedItems><n v="45657"/><n v="45658"/></sharedItems>"#;
+    assert_eq!(labels(numbers, &[1, 0]), ["45658|2", "45657|1"]);
+}

@@ -12,6 +12,7 @@ use rustidocs_sheet::{CellInput, CellRange, Position};
 use shared::limits::PIVOT_FIELDS_MAX;
 
 use super::cache::ColumnSummary;
+use super::slicers::{SlicedFields, timeline_filter};
 use super::{FUNCTIONS, SHARES, VALUES_FIELD, entries, read_root};
 use crate::FileError;
 use crate::element::Element;
@@ -60,6 +61,7 @@ struct Reader<'a> {
     /// The settings of each field, and its description in the cache.
     fields: Vec<(&'a Element, &'a Element)>,
     formats: &'a HashMap<String, String>,
+    sliced: &'a SlicedFields,
 }
 
 /// Reads the pivot tables of the sheets with these names and paths, except those that we cannot calculate.
@@ -78,6 +80,7 @@ pub(in crate::xlsx) fn read_definitions(
         formats.extend(custom.filter_map(|it| it.attribute("numFmtId").zip(it.attribute("formatCode"))));
     })?;
 
+    let sliced = SlicedFields::read(package)?;
     let mut caches = BTreeMap::new();
     for (name, part) in parts {
         let Some(sheet) = book.sheets.iter().position(|sheet| sheet.name == *name) else { continue };
@@ -90,7 +93,7 @@ pub(in crate::xlsx) fn read_definitions(
             }
             let definition = read_root(package, &relation.target, "pivotTableDefinition")?;
             if let Some((definition, root)) = definition.as_ref().zip(caches[&cache.target].as_ref()) {
-                let reader = Reader::new(book, definition, root, &formats);
+                let reader = Reader::new(book, definition, root, &formats, &sliced);
                 found.extend(reader.and_then(|reader| reader.read(sheet, cache.target)));
             }
         }
@@ -144,14 +147,13 @@ impl<'a> Reader<'a> {
         definition: &'a Element,
         cache: &'a Element,
         formats: &'a HashMap<String, String>,
+        sliced: &'a SlicedFields,
     ) -> Option<Reader<'a>> {
-        let has_formulas = !entries(cache, "calculatedItems").is_empty();
-        // These filters test labels or totals, as in "top 10".
-        if has_formulas || !entries(definition, "filters").is_empty() {
+        if !entries(cache, "calculatedItems").is_empty() {
             return None;
         }
         let fields = entries(definition, "pivotFields").iter().zip(entries(cache, "cacheFields")).collect();
-        Some(Reader { book, source: find_source(book, cache)?, definition, fields, formats })
+        Some(Reader { book, source: find_source(book, cache)?, definition, fields, formats, sliced })
     }
 
     fn read(&self, sheet: usize, cache: String) -> Option<FilePivotTable> {
@@ -182,7 +184,7 @@ impl<'a> Reader<'a> {
                 .iter()
                 .map(|it| self.value(it))
                 .collect::<Option<_>>()?,
-            filters: self.filters()?,
+            filters: [self.item_filters()?, self.timeline_filters()?].concat(),
         };
 
         let location = self.definition.child("location")?;
@@ -288,7 +290,7 @@ impl<'a> Reader<'a> {
 
     fn grouping(&self, index: usize) -> Option<Field<Grouping>> {
         let (col, by) = self.column(index)?;
-        let (field, cached) = self.fields[index];
+        let (field, _) = self.fields[index];
         let mut settings =
             Grouping { by, descending: field.has("sortType", "descending"), ..Grouping::default() };
         settings.number_format = match by {
@@ -303,17 +305,39 @@ impl<'a> Reader<'a> {
             return Some(Field { col, settings });
         }
 
-        // Users can drag items, and Excel sorts the names of months and weekdays by the calendar.
-        let is_text = entries(cached, "sharedItems").iter().all(|item| matches!(item.name(), "s" | "m"));
-        if by.is_none() && is_text && !settings.descending && self.items(index).count() <= ORDERED_ITEMS_MAX {
-            let mut order: Vec<String> =
-                self.items(index).filter_map(|it| self.item_text(index, it)).collect();
-            order.retain(|item| !item.is_empty());
-            if !order.is_sorted_by_key(|item| item.to_lowercase()) {
-                settings.order = order;
-            }
+        if !settings.descending && self.items(index).count() <= ORDERED_ITEMS_MAX {
+            let order = if by.is_some() { self.period_order(index) } else { self.item_order(index) };
+            settings.order = order.unwrap_or_default();
         }
         Some(Field { col, settings })
+    }
+
+    /// Returns a field's items, unless they are in our default order. Users can drag items, and Excel sorts
+    /// the names of months and weekdays by the calendar.
+    fn item_order(&self, index: usize) -> Option<Vec<String>> {
+        let mut order = Vec::from_iter(self.items(index).filter_map(|item| self.item_text(index, item)));
+        order.retain(|item| !item.is_empty());
+        let values = entries(self.fields[index].1, "sharedItems");
+        let has_only = |kind| values.iter().all(|value| value.name() == kind || value.name() == "m");
+        let is_manual = if has_only("n") {
+            !order.is_sorted_by_key(|item| item.parse::<f64>().ok())
+        } else {
+            has_only("s") && !order.is_sorted_by_key(|item| item.to_lowercase())
+        };
+        is_manual.then_some(order)
+    }
+
+    /// Returns the periods of a field that groups dates, unless they are in chronological order.
+    fn period_order(&self, index: usize) -> Option<Vec<String>> {
+        let groups = entries(self.fields[index].1.child("fieldGroup")?, "groupItems");
+        let position = |item: &&Element| number::<usize>(&item.start, "x").unwrap_or(0);
+        // The first and last group are for dates outside the range.
+        let periods = 1..groups.len().saturating_sub(1);
+        let items = Vec::from_iter(self.items(index).filter(|item| periods.contains(&position(item))));
+        if items.is_sorted_by_key(position) {
+            return None;
+        }
+        items.into_iter().map(|item| self.item_text(index, item)).collect()
     }
 
     fn value(&self, field: &Element) -> Option<Field<Summarizing>> {
@@ -348,10 +372,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the filters above the table, and those that hide items of other fields.
-    fn filters(&self) -> Option<Vec<Field<ItemFilter>>> {
+    fn item_filters(&self) -> Option<Vec<Field<ItemFilter>>> {
         let pages = entries(self.definition, "pageFields");
         let mut filters = Vec::new();
-        for index in 0..self.fields.len() {
+        for index in (0..self.fields.len()).filter(|index| self.can_filter(*index)) {
             let page = pages.iter().find(|page| number(&page.start, "fld") == Some(index));
             let (hidden, mut shown): (Vec<&Element>, Vec<_>) =
                 self.items(index).partition(|it| flag(&it.start, "h"));
@@ -377,6 +401,23 @@ impl<'a> Reader<'a> {
             filters.push(Field { col, settings: ItemFilter { items, exclude, by } });
         }
         Some(filters)
+    }
+
+    /// Returns false if a field's hidden items have no effect. A file keeps them after the field has been
+    /// removed from the table, or its slicer has been cleared or disconnected.
+    fn can_filter(&self, index: usize) -> bool {
+        let (field, cached) = self.fields[index];
+        let names = self.definition.attribute("name").zip(cached.attribute("name"));
+        field.attribute("axis").is_some()
+            || names.is_some_and(|(table, name)| self.sliced.contains(table, name))
+    }
+
+    fn timeline_filters(&self) -> Option<Vec<Field<ItemFilter>>> {
+        let convert = |filter: &Element| {
+            let (col, _) = self.column(number(&filter.start, "fld")?)?;
+            Some(Field { col, settings: timeline_filter(filter)? })
+        };
+        entries(self.definition, "filters").iter().map(convert).collect()
     }
 
     /// Returns the number format of a column's first number.

@@ -2,12 +2,14 @@
 //!
 //! - `definition`: reads a definition. `import`: decides which pivot tables become live.
 //! - `cache`: finds those whose results in the file are out of date.
+//! - `slicers`: reads the selections of slicers and timelines.
 //! - `export`: writes the results, and a definition if Excel would calculate the same from it.
 
 mod cache;
 mod definition;
 mod export;
 mod import;
+mod slicers;
 
 pub(super) use definition::read_definitions;
 pub(super) use export::PivotExport;
