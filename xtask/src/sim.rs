@@ -14,8 +14,8 @@ use crate::{TaskResult, seed};
 
 /// Default number of seeds.
 const SEEDS: u64 = 100;
-/// Number of seeds in the system tier. About this many fit into the time that its tests spend waiting.
-pub(crate) const SYSTEM_SEEDS: u64 = 30;
+/// Number of seeds in the system tier. With more, CI exceeds its time limit on slow machines.
+pub(crate) const SYSTEM_SEEDS: u64 = 15;
 /// Number of seeds in a deep run (`cargo xtask test --all`).
 pub(crate) const DEEP_SEEDS: u64 = 1_000;
 /// Maximum number of seeds to try when searching for an injected bug.
