@@ -394,23 +394,25 @@ fn with_dates(edit: impl Fn(String) -> String) -> Vec<u8> {
 
 #[test]
 fn timeline_that_selects_whole_months_or_years_becomes_a_filter() {
-    let open_between = |first: u32, last: u32| {
+    let open_between = |first: u32, last: u32, has_whole_days: bool| {
         let filters = format!(
             r#"<filters><filter fld="0" type="dateBetween"><autoFilter><filterColumn><customFilters and="1">
             <customFilter operator="greaterThanOrEqual" val="{first}"/>
             <customFilter operator="lessThanOrEqual" val="{last}"/></customFilters></filterColumn></autoFilter>
-            <extLst><ext><pivotFilter useWholeDay="1"/></ext></extLst></filter></filters>
+            <extLst><ext><pivotFilter useWholeDay="{has_whole_days}"/></ext></extLst></filter></filters>
             </pivotTableDefinition>"#
         );
         open(&with_dates(|xml| xml.replace("</pivotTableDefinition>", &filters)))
     };
     // January and February 2025, and then all of 2025.
     for (last, total) in [(45_716, "Grand Total|6"), (46_022, "Grand Total|14")] {
-        assert_eq!(shown(&open_between(45_658, last).0).last().unwrap(), total);
+        assert_eq!(shown(&open_between(45_658, last, true).0).last().unwrap(), total);
     }
 
-    for (first, last) in [(45_659, 45_716), (45_658, 45_715)] {
-        let (document, losses) = open_between(first, last);
+    // Each range lacks a part of January or February.
+    let partial = [(45_659, 45_716, true), (45_658, 45_715, true), (45_658, 45_716, false)];
+    for (first, last, has_whole_days) in partial {
+        let (document, losses) = open_between(first, last, has_whole_days);
         assert!(!is_live(&document), "{first} to {last}");
         assert_eq!(losses.count(LossKind::PivotTables), 1);
     }

@@ -47,7 +47,8 @@ pub(super) fn timeline_filter(filter: &Element) -> Option<ItemFilter> {
     let conditions = filter.find_all("customFilter");
     let bound =
         |operator| number::<u32>(&conditions.iter().find(|it| it.has("operator", operator))?.start, "val");
-    let (first, last) = (bound("greaterThanOrEqual")?, bound("lessThanOrEqual")?);
+    let first = bound("greaterThanOrEqual")?;
+    let last = bound("lessThanOrEqual")?;
     if last.checked_sub(first)? > SELECTED_DAYS_MAX {
         return None;
     }
