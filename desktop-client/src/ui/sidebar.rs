@@ -396,8 +396,9 @@ fn open_first_result(list: &gtk::ListBox) -> bool {
     first.is_some_and(|row| row.activate())
 }
 
-/// Sorts the rows by modification time, newest first, and filters them. Titles are matched locally right
-/// away, and other matches come from the service.
+/// Sorts and filters the rows. Search results and recent documents keep the service's order, and other lists
+/// start with the latest change. Titles are matched locally right away, and other matches come from the
+/// service.
 fn sort_and_filter(
     list: &gtk::ListBox,
     rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
@@ -405,14 +406,15 @@ fn sort_and_filter(
     views: &gtk::DropDown,
     folder: &SelectedFolder,
 ) {
-    let (known, choice) = (Rc::clone(rows), views.clone());
+    let (known, query, choice) = (Rc::clone(rows), search.clone(), views.clone());
     list.set_sort_func(move |a, b| {
         let known = known.borrow();
         let is_by_visit =
             VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == DocumentListView::Recent);
+        let is_ranked = is_by_visit || !query.text().trim().is_empty();
         let key = |row| {
             row_for_widget(&known, row)
-                .map(|it| (it.found.filter(|_| is_by_visit), Reverse(it.entry.facts.modified), &it.entry.id))
+                .map(|it| (it.found.filter(|_| is_ranked), Reverse(it.entry.facts.modified), &it.entry.id))
         };
         key(a).cmp(&key(b)).into()
     });
@@ -500,4 +502,38 @@ fn row(entry: DocumentEntry) -> Row {
     click.connect_pressed(move |_, _, _, _| popup());
     row.add_controller(click);
     populate_row(Row { row, time, facts, offline, more, entry, found: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ui::testing::run_on_display;
+
+    #[test]
+    fn search_results_keep_the_order_of_the_service() {
+        run_on_display(|| {
+            let entry = |id: &str, modified| {
+                let mut entry = DocumentEntry {
+                    id: id.parse().unwrap(),
+                    kind: DocumentKind::Text,
+                    title: id.to_owned(),
+                    facts: Default::default(),
+                };
+                entry.facts.modified = modified;
+                entry
+            };
+            let entries = vec![entry("audit", 1), entry("sprint", 2)];
+            let sidebar = Sidebar::new(|_, _| {}, |_| {});
+            let first_title = || {
+                let first = sidebar.list.row_at_index(0).unwrap();
+                row_for_widget(&sidebar.rows.borrow(), &first).unwrap().entry.title.clone()
+            };
+            sidebar.show(entries.clone(), None);
+            assert_eq!(first_title(), "sprint");
+
+            sidebar.search.set_text("audit");
+            sidebar.show_results(sidebar.filter(), Ok(entries), None);
+            assert_eq!(first_title(), "audit");
+        });
+    }
 }
