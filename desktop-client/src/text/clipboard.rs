@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use gtk::gdk::{self, Key, ModifierType};
+use gtk::gdk::{Key, ModifierType};
 use gtk::prelude::*;
 use gtk::{gio, glib};
 use hyper::Method;
@@ -22,8 +22,7 @@ use super::view::DocumentView;
 use crate::i18n::{tr, trn};
 use crate::session::url::{document_path, path_segment};
 use crate::session::{Body, DocumentHandle};
-
-const HTML: &str = "text/html";
+use crate::ui::clipboard::{HTML, copy_text};
 
 /// Maximum selection size that is also copied as HTML, in bytes. The UI blocks during conversion.
 const COPY_BYTES_MAX: usize = 256 * 1024;
@@ -73,11 +72,7 @@ fn copy(view: &DocumentView, id: &str) -> Option<()> {
     let (start, end) = view.buffer().selection_bounds()?;
     let source = Some(view.buffer().text(&start, &end, true)).filter(|it| it.len() <= COPY_BYTES_MAX)?;
     let html = TextExport::new("", source.as_str()).for_clipboard(id).ok()?;
-    let forms = gdk::ContentProvider::new_union(&[
-        gdk::ContentProvider::for_value(&source.to_value()),
-        gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html)),
-    ]);
-    view.clipboard().set_content(Some(&forms)).ok()
+    copy_text(&view.clipboard(), &source, Some(html)).then_some(())
 }
 
 fn is_in_code(view: &DocumentView, input: &BufferBinding) -> bool {
@@ -170,6 +165,8 @@ async fn convert_html(handle: &DocumentHandle, html: Option<Vec<u8>>) -> Option<
 
 #[cfg(test)]
 mod tests {
+    use gtk::gdk;
+
     use super::*;
     use crate::session::replica::TextReplica;
     use crate::session::testing::handle;

@@ -10,6 +10,7 @@ use relm4::gtk;
 use super::carets::Carets;
 use super::decorations::Decoration;
 use crate::session::collaborator::Peer;
+use crate::ui::clipboard::copy_text;
 use crate::ui::widgets::scrolled;
 use crate::ui::{NAME_SHOWN, weak};
 
@@ -142,7 +143,7 @@ mod imp {
         /// Copies the text without tags. Otherwise GTK would paste each styled span as a separate edit.
         fn copy_clipboard(&self) {
             if let Some((start, end)) = self.obj().buffer().selection_bounds() {
-                self.obj().clipboard().set_text(&start.text(&end));
+                copy_text(&self.obj().clipboard(), &start.text(&end), None);
             }
         }
 

@@ -13,7 +13,7 @@
 //! - [`share`]: the Share dialog.
 //! - [`panel`]: the base for the other dialogs that send requests, namely [`history`] (with [`changes`]),
 //!   [`trash`], [`members`] and [`cluster`]. [`choices`]: their drop-downs.
-//! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
+//! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys. `clipboard`: copying text.
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
 //! - `widgets`: boxes and scrolling areas. `weak`: callbacks that do not keep their target alive.
 //! - [`adaptive`]: widgets that adapt to a narrow window.
@@ -31,6 +31,7 @@ pub mod audit;
 pub mod banner;
 pub mod changes;
 pub mod choices;
+pub(crate) mod clipboard;
 pub mod cluster;
 pub mod collaborators;
 pub mod comments;

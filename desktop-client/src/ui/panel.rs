@@ -10,6 +10,7 @@ use rustidocs_document::users::Author;
 
 use super::accessible::{flat_icon_button, with_accessible_name};
 use super::adaptive::{is_narrow, wrap_box};
+use super::clipboard::copy_text;
 use super::widgets::vbox;
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
@@ -165,7 +166,7 @@ impl Rows {
         let row = row(title, &text, [copy.clone().upcast()]);
         row.set_subtitle_lines(1);
         copy.connect_clicked(move |copy| {
-            copy.clipboard().set_text(&text);
+            copy_text(&copy.clipboard(), &text, None);
             copy.set_icon_name("object-select-symbolic");
         });
         self.0.set_description(Some(hint));

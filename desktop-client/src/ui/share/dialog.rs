@@ -20,6 +20,7 @@ use super::request_access;
 use crate::i18n::tr;
 use crate::session::url::{document_path, path_segment};
 use crate::session::{Api, DirectoryError, ServerAddress};
+use crate::ui::clipboard::copy_text;
 use crate::ui::panel::{Rows, row, set_up_dialog, show_error, text_button};
 
 /// The document or folder that is being shared.
@@ -337,7 +338,7 @@ impl Subject {
         row.set_title_lines(1);
         let toasts = toasts.downgrade();
         copy.connect_clicked(move |copy| {
-            copy.clipboard().set_text(&url);
+            copy_text(&copy.clipboard(), &url, None);
             toasts.upgrade().inspect(|toasts| toasts.add_toast(adw::Toast::new(tr("Copied"))));
         });
         Some(row)

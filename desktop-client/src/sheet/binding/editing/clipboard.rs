@@ -15,9 +15,8 @@ use super::background::OrderSnapshot;
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::Binding;
 use crate::sheet::selection::Selection;
+use crate::ui::clipboard::{HTML, copy_text};
 
-/// MIME type for tables on the clipboard.
-const HTML: &str = "text/html";
 /// Maximum HTML size to read, in bytes.
 const HTML_BYTES_MAX: usize = 64 * 1024 * 1024;
 
@@ -48,10 +47,7 @@ impl Binding {
 
     /// Puts copied cells on the clipboard.
     pub(crate) fn write_to_clipboard(&self, ClipboardContent { text, html }: ClipboardContent) {
-        let html = gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html.into_bytes()));
-        let both =
-            gdk::ContentProvider::new_union(&[html, gdk::ContentProvider::for_value(&text.to_value())]);
-        if self.parts.grid.clipboard().set_content(Some(&both)).is_err() {
+        if !copy_text(&self.parts.grid.clipboard(), &text, Some(html)) {
             self.copied.take();
         }
     }
