@@ -2,6 +2,7 @@
 //
 //   node spreadsheets/pivot-tables.mjs HOST:PORT
 
+import assert from 'node:assert/strict'
 import { cell, goTo, shows } from '../cells.mjs'
 import { accessible, faults, person, saved, screenshots, serve } from '../chromium.mjs'
 
@@ -48,7 +49,15 @@ await serve({
     await cell(page, 'B2').click()
     await click('Pivot table')
     await addField('Filters', 'Item')
-    await page.getByRole('checkbox', { name: 'jam' }).uncheck()
+    const jam = page.getByRole('checkbox', { name: 'jam' })
+    await jam.waitFor()
+    // A list that does not fit must scroll. If its items overlapped, a click could hit the wrong one.
+    const items = page.locator('.panel-items')
+    const contentHeight = () => items.evaluate(list => list.scrollHeight)
+    const fullHeight = await contentHeight()
+    await items.evaluate(list => { list.style.maxHeight = '30px' })
+    assert.equal(await contentHeight(), fullHeight)
+    await jam.uncheck()
     await shows(page, 'B4', '$11.00')
   },
 
