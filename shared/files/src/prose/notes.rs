@@ -259,7 +259,9 @@ impl Reader<'_> {
                 (self.import_images(&markdown, folder)?, stem)
             }
             "md" if self.is_from_notion => {
-                (self.import_images(&notion::convert(&decode_text(file)), folder)?, stem)
+                let has_file = |path: &str| self.paths.contains(&resolve_path(folder, path));
+                let markdown = notion::convert(&decode_text(file), has_file);
+                (self.import_images(&markdown, folder)?, stem)
             }
             "md" | "markdown" => (self.import_images(&decode_text(file), folder)?, stem),
             "csv" if self.is_from_notion => {

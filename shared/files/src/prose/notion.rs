@@ -76,8 +76,9 @@ pub(super) fn title(path: &str, markdown: &str) -> String {
     if is_title { heading } else { name }.replace(char::is_control, " ")
 }
 
-/// Rewrites Notion's `<aside>` blocks as callouts, and relations as links.
-pub(super) fn convert(markdown: &str) -> String {
+/// Rewrites Notion's `<aside>` blocks as callouts, and relations and file properties as links. Escapes text
+/// that would be hidden. `has_file` says whether a path relative to the page leads to a file in the export.
+pub(super) fn convert(markdown: &str, has_file: impl Fn(&str) -> bool) -> String {
     let mut out: Vec<String> = Vec::new();
     // The indentation of each open callout.
     let mut open: Vec<&str> = Vec::new();
@@ -101,13 +102,24 @@ pub(super) fn convert(markdown: &str) -> String {
         } else if !is_in_code && line.trim() == "</aside>" && !open.is_empty() {
             out.pop_if(|last| *last == quoted("", &open));
             open.pop();
-        } else if !is_in_code && let Some(linked) = link_relations(line) {
-            out.push(quoted(&linked, &open));
-        } else {
+        } else if is_in_code {
             out.push(quoted(line, &open));
+        } else {
+            let linked = link_relations(line).or_else(|| link_files(line, &has_file));
+            out.push(quoted(&escape_comments(linked.as_deref().unwrap_or(line)), &open));
         }
     }
     out.join("\n") + "\n"
+}
+
+/// Escapes whatever would open a comment outside a line's code spans. In Notion, it is ordinary text.
+fn escape_comments(line: &str) -> String {
+    let escape =
+        |text: &str| text.replace("%%", r"\%\%").replace("<!--", "&lt;!--").replace("<style", "&lt;style");
+    let pieces = line.split('`').zip([false, true].into_iter().cycle());
+    let pieces: Vec<_> =
+        pieces.map(|(text, is_code)| if is_code { text.to_owned() } else { escape(text) }).collect();
+    pieces.join("`")
 }
 
 /// Rewrites a property such as `Project: Garden (Garden%20ID.md), Roof (Roof%20ID.md)`.
@@ -121,6 +133,19 @@ fn link_relations(line: &str) -> Option<String> {
     };
     let links: Vec<_> = pages.split("), ").map(link).collect::<Option<_>>()?;
     Some(format!("{name}: {}", links.join(", ")))
+}
+
+/// Rewrites a property such as `Files: ../Plan%201.pdf, ../roof.png`.
+fn link_files(line: &str, has_file: impl Fn(&str) -> bool) -> Option<String> {
+    let (name, values) = line.split_once(": ")?;
+    let link = |url: &str| {
+        let path = local_path(url).filter(|path| !url.contains([' ', '<', '>']) && has_file(path))?;
+        let label = path.rsplit('/').next()?.replace('[', "\\[").replace(']', "\\]");
+        Some(format!("[{label}](<{url}>)"))
+    };
+    // The list can also have the addresses of files on other servers.
+    let values: Vec<_> = values.split(", ").map(|it| link(it).unwrap_or_else(|| it.to_owned())).collect();
+    Some(format!("{name}: {}", values.join(", ")))
 }
 
 /// Puts a line inside the callouts with these indentations.

@@ -206,6 +206,35 @@ fn notion_download_has_folders_titles_links_and_databases() {
 }
 
 #[test]
+fn notion_file_property_becomes_attachments() {
+    let read = import_download(&[
+        ("Tasks #1/Dig #2.md", "Files: ../Plan%201.pdf, https://example.org/b.pdf\nNote: see c.pdf, d.pdf\n"),
+        ("Tasks #1/Sow #3.md", ""),
+        ("Plan 1.pdf", "%PDF-1.7"),
+    ]);
+    let note = &read.notes[0];
+    assert_eq!(
+        note.text,
+        "Files: [Plan 1.pdf](<../Plan%201.pdf>), https://example.org/b.pdf\nNote: see c.pdf, d.pdf\n"
+    );
+    assert_eq!(Vec::from_iter(note.pictures.keys()), ["../Plan 1.pdf"]);
+    assert_eq!(codes(&read.losses), json!({}));
+}
+
+#[test]
+fn notion_text_that_looks_like_a_comment_stays_visible() {
+    let shown = |page: &str| {
+        let read = import_download(&[("A #1.md", page), ("B #2.md", "")]);
+        rustidocs_markdown::plain_text(&read.notes[0].text).trim().to_owned()
+    };
+    for text in ["50%% off %% today", "a <!-- b --> c", "<!-- note -->", "<style>p</style>"] {
+        assert_eq!(shown(text), text);
+    }
+    assert_eq!(shown("%% `%%time` %%"), "%% %%time %%");
+    assert_eq!(shown("```\n%% a %%\n```"), "%% a %%");
+}
+
+#[test]
 fn notion_asides_become_callouts() {
     let code = "```\n<aside>\n```\n";
     let page = format!(
