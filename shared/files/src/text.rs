@@ -130,10 +130,9 @@ pub(super) fn read(
     let typed = CellInput::parse_columns(&texts, &context);
     let (mut styles, mut places) = (Vec::new(), HashMap::new());
     let (mut cells, mut looks) = (Vec::with_capacity(typed.len()), Vec::new());
-    let codes = code_columns(&fields);
-    let ambiguous = columns_of_ambiguous_codes(&fields);
+    let codes = CodeColumns::find(&fields);
     for ((at, field), mut typed) in fields.iter().zip(typed) {
-        if codes.contains(&at.col) && is_digits(field) || ambiguous.contains(&at.col) {
+        if codes.is_code(at.col, field) {
             typed = CellInput::Text(field.to_string());
         }
         if let CellInput::Number(_, Some(format)) = &typed {
@@ -152,10 +151,10 @@ pub(super) fn read(
     }
     let mut lines = fitted_columns(&fields);
     // Otherwise, a code that is typed later would be a number, which is not equal to the same code as text.
-    for col in codes.union(&ambiguous) {
+    for col in codes.digits.union(&codes.ambiguous) {
         lines.entry(*col).or_insert_with(|| column(*col, None)).style = Some(styles.len());
     }
-    if !codes.is_empty() || !ambiguous.is_empty() {
+    if !codes.digits.is_empty() || !codes.ambiguous.is_empty() {
         styles.push(Style { number_format: Some("@".into()), ..Style::default() });
     }
     let sheet = ImportedSheet {
@@ -166,6 +165,24 @@ pub(super) fn read(
         ..ImportedSheet::default()
     };
     Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
+}
+
+/// The columns of a file that hold codes, such as postal codes or version numbers, rather than quantities.
+pub struct CodeColumns {
+    digits: BTreeSet<usize>,
+    ambiguous: BTreeSet<usize>,
+}
+
+impl CodeColumns {
+    /// Finds the columns of codes among all the [`fields`] of a file.
+    pub fn find(fields: &[(Position, Cow<'_, str>)]) -> CodeColumns {
+        CodeColumns { digits: code_columns(fields), ambiguous: columns_of_ambiguous_codes(fields) }
+    }
+
+    /// Returns true if a field in this zero-based column is text even if it looks like a number.
+    pub fn is_code(&self, col: usize, field: &str) -> bool {
+        self.digits.contains(&col) && is_digits(field) || self.ambiguous.contains(&col)
+    }
 }
 
 /// Returns the columns whose numbers are codes, which must all be text. Either the header names postal codes,

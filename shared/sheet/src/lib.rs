@@ -85,7 +85,7 @@ pub use document::undo_stacks::AuthorId;
 pub use edit::{BorderSides, Clipboard, EditError, PasteMode, SkippedItems, StyleChange, cell_origin};
 pub use entry::{CellInput, InputContext};
 pub use formula::known_moves::KnownMoves;
-pub use grid::cell::Cell;
+pub use grid::cell::{Cell, is_text_format};
 pub use grid::cell_map::CellKey;
 pub use grid::dimension::{Axis, Dimension, DimensionKey};
 pub use grid::merged::Merges;

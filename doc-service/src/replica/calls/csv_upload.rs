@@ -2,30 +2,31 @@
 //!
 //! These files have no types, so parsing a field that the client has not changed could alter the cell: the
 //! text `007` would become a number. It could even alter other cells, because the text `1,5` suggests that
-//! `1.234` means 1234. Such fields are therefore not parsed at all.
+//! `1.234` means 1234. Such fields are therefore not parsed at all. Neither are codes, which can only be
+//! recognized in the whole file, nor fields whose cells are formatted as text.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::export::csv_field;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::{CellValue, Rendering};
-use rustidocs_files::text::{self, CsvDialect};
+use rustidocs_files::text::{self, CodeColumns, CsvDialect};
 use rustidocs_files::{Format, Losses};
-use rustidocs_sheet::exchange::csv::push_field;
-use rustidocs_sheet::{Cell, Locale, Position};
+use rustidocs_sheet::exchange::csv::{push_field, unescape_formula};
+use rustidocs_sheet::{Cell, Locale, Position, Sheet, Workbook, is_text_format};
 use serde::Deserialize;
 
 use super::Problem;
 
-/// An uploaded file, split into the fields that differ from the sheet's export and those that do not.
+/// An uploaded file, split into the fields that need to be parsed and those that do not.
 pub(super) struct CsvUpload {
-    /// The file with only its changed fields, in UTF-8.
+    /// The file with only the changed fields that need to be parsed, in UTF-8.
     pub(super) changed: String,
     /// The dialect of `changed`.
     pub(super) dialect: CsvDialect,
-    /// The current value of each cell whose field is unchanged, as [`Rendering::Formulas`] reads it.
-    pub(super) unchanged: HashMap<(usize, usize), CellValue>,
+    /// The value for each of the other fields, in the form of [`Rendering::Formulas`].
+    pub(super) verbatim: HashMap<(usize, usize), CellValue>,
     /// The number of rows and columns in the file.
     pub(super) extent: (usize, usize),
     /// The characters that could not be decoded.
@@ -49,14 +50,34 @@ impl CsvUpload {
         let separator = dialect.separator;
         let (content, losses) = text::decode(file, &dialect);
 
+        let fields = text::fields(&content, separator).map_err(Problem::invalid)?;
+        let codes = CodeColumns::find(&fields);
+
+        let mut verbatim = HashMap::new();
+        // If a sheet stores its codes as numbers, new codes must be numbers too.
+        let mut numeric_columns = HashSet::new();
+        for (at, field) in &fields {
+            let Some(value) = unchanged_value(scope, values, *at, field) else { continue };
+            if matches!(value, CellValue::Number(_)) {
+                numeric_columns.insert(at.col);
+            }
+            verbatim.insert((at.row, at.col), value);
+        }
+
         let mut changed = String::new();
-        let mut unchanged = HashMap::new();
         let mut extent = (0, 0);
         let mut written = Position::default();
-        for (at, field) in text::fields(&content, separator).map_err(Problem::invalid)? {
+        for (at, field) in fields {
             extent = (at.row + 1, extent.1.max(at.col + 1));
-            if let Some(value) = unchanged_value(scope, values, at, &field) {
-                unchanged.insert((at.row, at.col), value);
+            if verbatim.contains_key(&(at.row, at.col)) {
+                continue;
+            }
+            if has_text_format(scope.sheet, at) {
+                verbatim.insert((at.row, at.col), CellValue::Text(unescape_formula(&field).to_owned()));
+                continue;
+            }
+            if codes.is_code(at.col, &field) && !numeric_columns.contains(&at.col) {
+                verbatim.insert((at.row, at.col), CellValue::Text(format!("'{}", unescape_formula(&field))));
                 continue;
             }
             if at.row > written.row {
@@ -74,8 +95,20 @@ impl CsvUpload {
             locale.decimal
         };
         let dialect = CsvDialect { encoding: "UTF-8".to_owned(), separator, decimal };
-        Ok(CsvUpload { changed, dialect, unchanged, extent, losses })
+        Ok(CsvUpload { changed, dialect, verbatim, extent, losses })
     }
+}
+
+/// Returns what to type to copy a cell of the parsed file into a cell that is not formatted as text.
+pub(super) fn parsed_input(workbook: &Workbook, sheet: &Sheet, at: Position) -> CellValue {
+    let input = sheet.key_at(at.row, at.col).map(|key| workbook.input_text(sheet, key)).unwrap_or_default();
+    // The format is not copied, so without an apostrophe this text could become a number or a formula.
+    let is_text = matches!(sheet.cell_at(at.row, at.col), Some(Cell::Text(_)));
+    CellValue::Text(if is_text && has_text_format(sheet, at) { format!("'{input}") } else { input })
+}
+
+fn has_text_format(sheet: &Sheet, at: Position) -> bool {
+    is_text_format(sheet.key_at(at.row, at.col).and_then(|key| sheet.number_format(key)))
 }
 
 /// Returns a cell's value if it is not a formula, and is exported as `field`.

@@ -8,7 +8,7 @@ use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, UpdateValidationError};
 use rustidocs_editor::address::{self, Location};
 use rustidocs_editor::base::WorkbookBase;
 use rustidocs_editor::reference::SheetScope;
-use rustidocs_editor::values::{CellValue, Rendering};
+use rustidocs_editor::values::Rendering;
 use rustidocs_editor::{
     Command, CommandLimits, CommandNotice, CommandRejection, EditorUser, Operation, RangeRef,
 };
@@ -22,7 +22,7 @@ use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
 use super::call::Base;
-use super::csv_upload::CsvUpload;
+use super::csv_upload::{CsvUpload, parsed_input};
 use super::schemas::{CommandResult, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
@@ -163,10 +163,8 @@ impl ScratchWorkbook {
         let workbook = source.workbook();
         let first = SheetScope::new(workbook, "")?.sheet;
         let mut cell = |row, col| {
-            upload.unchanged.remove(&(row, col)).unwrap_or_else(|| {
-                let text = first.key_at(row, col).map(|key| workbook.input_text(first, key));
-                CellValue::Text(text.unwrap_or_default())
-            })
+            let verbatim = upload.verbatim.remove(&(row, col));
+            verbatim.unwrap_or_else(|| parsed_input(workbook, first, Position { row, col }))
         };
         let values = (0..rows).map(|row| (0..cols).map(|col| cell(row, col)).collect()).collect();
 

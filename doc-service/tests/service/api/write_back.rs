@@ -27,6 +27,34 @@ fn unchanged_fields_of_a_file_keep_their_cells() {
 }
 
 #[test]
+fn codes_in_an_uploaded_file_stay_text() {
+    let stage = setup();
+    let service = &stage.service;
+    let file = "Zip,Version,Sold\n01292,1.10,1\n82226,1.2,2\n=1+2,=1+2,3\n";
+    put(service, "shop/content", "text/csv", file);
+    assert_eq!(
+        values(service, "A2:C4"),
+        json!([["01292", "1.10", 1], ["82226", "1.2", 2], ["=1+2", "=1+2", 3]])
+    );
+
+    // Only the unchanged rows show that the new row has codes.
+    put(service, "shop/content", "text/csv", &format!("{file}90210,1.20,4\n"));
+    assert_eq!(values(service, "A5:C5"), json!([["90210", "1.20", 4]]));
+}
+
+#[test]
+fn uploaded_fields_follow_the_types_of_their_columns() {
+    let stage = setup();
+    let service = &stage.service;
+    write(service, "shop/values/A1", &[], json!({ "values": [["Zip", "Note"], [82226, "tea"]] }));
+    let format = json!({ "do": "format", "range": "B1:B9", "style": { "number_format": "@" } });
+    write(service, "shop/commands", &[], json!({ "commands": [format] }));
+
+    put(service, "shop/content", "text/csv", "Zip,Note\n82226,1.10\n90210,007\n10115,=1+2\n");
+    assert_eq!(values(service, "A2:B4"), json!([[82226, "1.10"], [90210, "007"], [10115, "=1+2"]]));
+}
+
+#[test]
 fn text_that_was_read_as_a_result_does_not_become_a_formula() {
     let stage = setup();
     let moved = |raw| json!({ "values": [["=1+1"]], "as": "computed", "raw": raw });

@@ -77,6 +77,6 @@ impl Cell {
 }
 
 /// Returns true if this number format treats all input as text.
-pub(crate) fn is_text_format(format: Option<&str>) -> bool {
+pub fn is_text_format(format: Option<&str>) -> bool {
     format.is_some_and(|format| NumberFormat::parse(format).number_kind() == NumberKind::Text)
 }
