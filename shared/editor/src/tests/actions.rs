@@ -89,6 +89,32 @@ fn separating_a_shared_row_conflicts_with_another_resolution() {
 }
 
 #[test]
+fn clearing_a_cell_does_not_remove_an_unseen_change() {
+    for (anas_id, bens_id) in [(20, 21), (21, 20)] {
+        let mut start = Fixture::with_rows("shop\tsold\nOslo\t10\nBern\t20");
+        let rows = json!([{"column": "shop"}]);
+        start.run(json!({"do": "insert_pivot_table", "range": "A1", "cell": "E1", "rows": rows})).unwrap();
+        let mut users = [start.fork(anas_id, "Ana"), start.fork(bens_id, "Ben")];
+        for range in ["B2", "E1"] {
+            users[0].run(json!({"do": "clear", "range": range})).unwrap();
+        }
+        users[1].enter("B2", "11");
+        let totals = json!({"row": false, "column": false});
+        users[1].run(json!({"do": "change_pivot_table", "cell": "E1", "totals": totals})).unwrap();
+        let inputs = |user: &Fixture| {
+            let workbook = user.document.workbook();
+            let sheet = &workbook.sheets()[0];
+            [(1, 1), (0, 4)].map(|(row, col)| workbook.input_text(sheet, sheet.key_at(row, col).unwrap()))
+        };
+        let bens_inputs = inputs(&users[1]);
+
+        synchronize(&mut users);
+        assert_eq!(inputs(&users[0]), bens_inputs);
+        assert_eq!(users[0].conflicts(), []);
+    }
+}
+
+#[test]
 fn offline_clear_of_a_value_that_has_been_cut_is_a_conflict() {
     let start = Fixture::with_rows("quantity\tprice\n1\t10\n2\t20\n3\t30");
     let mut users = [start.fork(20, "Ana"), start.fork(21, "Ben")];

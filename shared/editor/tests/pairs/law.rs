@@ -228,7 +228,9 @@ fn compare_with_order(
         let result = if commands.is_empty() { &after } else { replica.workbook() };
         let mut expected = View::new(result, &round.stage.workbook);
         if !has_conflict {
-            expected.fill_empty_cells_from(merged, &erased_entries(&before, &after, result));
+            let mut erased = erased_entries(&before, &after, result);
+            erased.extend(changed_pivot_table(round, first, &after));
+            expected.fill_empty_cells_from(merged, &erased);
         }
         let differences = merged.differences(&expected);
         if differences.is_empty() {
@@ -251,6 +253,13 @@ fn compare_with_order(
 fn erased_entries(before: &Workbook, between: &Workbook, after: &Workbook) -> BTreeSet<String> {
     let [before, between, after] = [before, between, after].map(count_values);
     between.into_keys().filter(|value| !before.contains_key(value) && !after.contains_key(value)).collect()
+}
+
+/// If a user has changed a pivot table's settings, returns its new formula, which is that user's entry.
+fn changed_pivot_table(round: &Round, user: User, after: &Workbook) -> Option<String> {
+    let change = round.plans[user as usize].commands.iter().find(|it| it["do"] == "change_pivot_table")?;
+    let sheet = after.sheets().iter().position(|sheet| change["sheet"] == sheet.name())?;
+    Some(Place::new(sheet, Position::from_a1(change["cell"].as_str()?)?).input(after))
 }
 
 /// If a user's action undoes adding a sheet, returns the deletions that this may mean. A real undo would keep
