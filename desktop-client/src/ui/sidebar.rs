@@ -406,7 +406,9 @@ fn sort_and_filter(
     views: &gtk::DropDown,
     folder: &SelectedFolder,
 ) {
-    let (known, query, choice) = (Rc::clone(rows), search.clone(), views.clone());
+    let known = Rc::clone(rows);
+    let query = search.clone();
+    let choice = views.clone();
     list.set_sort_func(move |a, b| {
         let known = known.borrow();
         let is_by_visit =
