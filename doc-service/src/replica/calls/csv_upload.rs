@@ -54,7 +54,6 @@ impl CsvUpload {
         let codes = CodeColumns::find(&fields);
 
         let mut verbatim = HashMap::new();
-        // If a sheet stores its codes as numbers, new codes must be numbers too.
         let mut numeric_columns = HashSet::new();
         for (at, field) in &fields {
             let Some(value) = unchanged_value(scope, values, *at, field) else { continue };
@@ -76,7 +75,9 @@ impl CsvUpload {
                 verbatim.insert((at.row, at.col), CellValue::Text(unescape_formula(&field).to_owned()));
                 continue;
             }
-            if codes.is_code(at.col, &field) && !numeric_columns.contains(&at.col) {
+            // If a sheet stores its codes as numbers, new ones must match. But `1.10` would lose a digit.
+            let joins_numbers = numeric_columns.contains(&at.col) && field.parse::<u64>().is_ok();
+            if codes.is_code(at.col, &field) && !joins_numbers {
                 verbatim.insert((at.row, at.col), CellValue::Text(format!("'{}", unescape_formula(&field))));
                 continue;
             }

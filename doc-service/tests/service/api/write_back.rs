@@ -43,6 +43,14 @@ fn codes_in_an_uploaded_file_stay_text() {
 }
 
 #[test]
+fn uploaded_version_keeps_its_digits_in_a_column_of_numbers() {
+    let stage = setup();
+    put(&stage.service, "shop/content", "text/csv", "Version,Sold\n1.2,5\n");
+    put(&stage.service, "shop/content", "text/csv", "Version,Sold\n1.2,5\n1.10,6\n");
+    assert_eq!(values(&stage.service, "A2:A3"), json!([[1.2], ["1.10"]]));
+}
+
+#[test]
 fn uploaded_fields_follow_the_types_of_their_columns() {
     let stage = setup();
     let service = &stage.service;
